@@ -57,7 +57,7 @@ func (s *Server) countRelayed(delta int) {
 }
 
 // serveRequest cancels or ends the session that a request names. If no session here has that pid and secret, the
-// request goes to the relayed connections, which ignore it unless it is theirs.
+// request goes to the relayed connections, which ignore a request that is meant for another connection.
 func (s *Server) serveRequest(r login.Request) {
 	switch conv := s.sessionWith(r.Key.PID); {
 	case conv == nil || conv.secret != r.Key.Secret:

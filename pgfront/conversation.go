@@ -27,15 +27,15 @@ import (
 // portal of that statement and its arguments. Execute runs the plan, which gets only the session.Session, and then sends the
 // result. Sync ends the implicit transaction. If any message fails, the conversation skips the others up to the Sync.
 //
-// The conversation and the session could be one type, since they have the same goroutine and the same lifetime. They are
-// apart so that a statement cannot depend on the messages that have brought it. The same INSERT runs from a Query, an
+// The conversation and the session could be one type, since they have the same goroutine and the same lifetime. They
+// are separate so that a statement cannot depend on the messages that carried it. The same INSERT runs from a Query, an
 // Execute, an EXECUTE or an EXPLAIN ANALYZE, and only the conversation knows which of them it was.
 //
 // The session's goroutine owns all fields, unless they say otherwise.
 type conversation struct {
 	session.Driver
-	cfg    *Config        // the server's
-	kinds  statementTable // the server's
+	cfg    *Config        // shared with the server
+	kinds  statementTable // shared with the server
 	secret int32          // authenticates cancel requests; constant once the conversation is registered
 
 	statements statements
@@ -43,7 +43,8 @@ type conversation struct {
 	portals    portals
 	overlapped overlappedInserts
 	unchecked  *prepared // the starting statement, until Pin has checked that its plan is current
-	// insertPortal is the memory of the unnamed portal if that is an INSERT of parameters, without RETURNING.
+	// insertPortal is the memory that the unnamed portal reuses if its statement is an INSERT of parameters without
+	// RETURNING.
 	insertPortal portal
 
 	subscriber *subscriber // nil unless the client has connected for logical replication
@@ -64,7 +65,7 @@ func (s *Server) newConversation(client *login.Client) (_ *conversation, err err
 	if c.Driver, err = s.node.NewSession(client, c, &c.portals, &c.overlapped); err != nil {
 		return nil, err
 	}
-	if err := s.register(c); err != nil { // from here on other sessions find it
+	if err := s.register(c); err != nil { // from here on, other sessions can find this session
 		c.Abort(err)
 		return nil, err
 	}
@@ -87,7 +88,7 @@ func (s *conversation) serve() {
 	s.Close(err)
 }
 
-// These make a conversation a session.Conversation, together with Pin, CheckUnpinned, MayReplan and VisitFollowing.
+// The following methods implement session.Conversation, together with Pin, CheckUnpinned, MayReplan and VisitFollowing.
 
 func (s *conversation) PreparedStatements() []pgcatalog.PreparedStatement { return s.statements.list() }
 func (s *conversation) DropPlans()                                        { s.plans.clear() }
@@ -101,8 +102,8 @@ func (s *conversation) beginPrepared(p *prepared) (ctx context.Context, end func
 	return s.Begin(p.activityText(), p.audited().stmt.Fingerprint())
 }
 
-// loop answers messages. It returns nil after a Terminate, a *pgerror.Error that
-// the client is to be told, or the connection's error.
+// loop answers messages. It returns nil after a Terminate, a *pgerror.Error that must be sent to the client, or the
+// connection's error.
 func (s *conversation) loop() error {
 	for {
 		if err := cmp.Or(s.Broken(), s.Out().Err()); err != nil {
@@ -128,7 +129,7 @@ func (s *conversation) loop() error {
 			}
 		case kind == 'X':
 			return nil
-		case waits && s.Life().Wake(): // it was stopped meanwhile
+		case waits && s.Life().Wake(): // the session was stopped while it waited
 			return failure.ErrShutdown
 		default:
 			if err := s.message(kind, body); err != nil {
@@ -149,8 +150,7 @@ func (s *conversation) unread(kind byte, err error) error {
 	return err
 }
 
-// awaitMessage reads the next message, for which an idle session waits
-// no longer than its settings say.
+// awaitMessage reads the next message. The settings of an idle session limit how long it waits.
 func (s *conversation) awaitMessage() (kind byte, body []byte, err error) {
 	if err := s.Reader().Skip(); err != nil { // skip the rest of a refused message
 		return 0, nil, err
@@ -178,7 +178,7 @@ func (s *conversation) awaitMessage() (kind byte, body []byte, err error) {
 	return s.receive()
 }
 
-// refuseMessage answers a message that its handler has not seen.
+// refuseMessage answers a message with an error, without calling the message's handler.
 func (s *conversation) refuseMessage(kind byte, err error) {
 	if kind == 'P' { // see parseMessage
 		s.statements.remove("")
@@ -267,7 +267,7 @@ func (s *conversation) receive() (kind byte, body []byte, err error) {
 	return kind, body, err
 }
 
-// failedRefuses reports whether the transaction has failed, and does not accept a statement.
+// failedRefuses reports whether the transaction has failed and therefore refuses stmt.
 func (s *conversation) failedRefuses(stmt sql.Statement) bool {
 	return s.Tx().Failed() && !s.kinds.kindOf(stmt).has(afterFailure)
 }

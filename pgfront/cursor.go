@@ -130,7 +130,7 @@ type stretch struct {
 	back   bool
 	left   int64
 	count  int64 // rows passed so far
-	// until is the end of the wait for rows of a tail; zero is no limit.
+	// until is the time at which to stop waiting for the rows of a tail. The zero time means no limit.
 	until time.Time
 }
 
@@ -204,7 +204,7 @@ func (c *cursor) seek(ctx context.Context, direction sql.FetchDirection, count i
 		if count < 0 {
 			back, count = !back, -count
 		}
-		if count == 0 && c.onRow() { // that row once more
+		if count == 0 && c.onRow() { // a count of 0 fetches the current row again
 			back, count = false, 1
 			if c.keeps == keepsNone {
 				return nil, errForwardOnly
@@ -218,7 +218,7 @@ func (c *cursor) seek(ctx context.Context, direction sql.FetchDirection, count i
 	return &stretch{cursor: c, back: back, left: count}, err
 }
 
-// rewind goes before the first row.
+// rewind moves the cursor to the position before the first row.
 func (c *cursor) rewind() error {
 	if c.pos > 0 && c.keeps == keepsNone {
 		return errForwardOnly

@@ -31,7 +31,7 @@ func (s *Server) watchClients(stop <-chan struct{}) {
 	}
 }
 
-// socketsNow lists the connections of all sessions, and both connections of those that are relayed.
+// socketsNow lists the connections of all sessions, and both connections of each relayed client.
 func (s *Server) socketsNow() (conns []*socket.Conn) {
 	for _, conv := range s.sessionsNow() {
 		conns = append(conns, conv.Conn())

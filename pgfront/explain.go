@@ -34,7 +34,7 @@ func isSpent(p statement.Plan) bool {
 	return ok && e.spent
 }
 
-// explainOptions are those of EXPLAIN (…) that change its answer.
+// explainOptions are the options of EXPLAIN (…) that change its answer.
 type explainOptions struct {
 	analyze, costs, timing, summary, json bool
 }
@@ -94,8 +94,8 @@ func planExplainCommand(s *conversation, stmt *sql.Explain, options explainOptio
 	}), nil
 }
 
-// explainExecute explains the statement that EXECUTE names. It gets a plan of
-// its own: a plan that ANALYZE has measured is of no use afterwards.
+// explainExecute explains the statement that EXECUTE names. That statement is planned separately, because a plan that
+// ANALYZE has measured cannot run again.
 func explainExecute(s *conversation, e *explainPlan, stmt *sql.Execute) error {
 	made, err := planExecute(s, stmt, nil, nil)
 	if err != nil {

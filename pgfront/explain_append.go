@@ -16,8 +16,8 @@ import (
 // appendTimes is the breakdown of one append's latency.
 type appendTimes struct {
 	result   engine.AppendResult
-	queue    time.Duration // until the stream's owner took it
-	quorum   time.Duration // until it was known to be durable at a majority
+	queue    time.Duration // the time until the stream's owner took the append
+	quorum   time.Duration // the time until the append was known to be durable at a majority
 	waited   time.Duration // spent waiting for slow replicas and measuring the network; not part of a normal append
 	replicas []replicaTimes
 }
@@ -31,12 +31,10 @@ type replicaTimes struct {
 	network time.Duration // the round trip, measured just before the append
 }
 
-// disk is what the replica itself has taken, from the message's arrival to the
-// end of the fsync.
+// disk returns the time that the replica itself has taken, from the message's arrival to the end of the fsync.
 func (r *replicaTimes) disk() time.Duration { return max(r.total-r.network, 0) }
 
-// traceTimeout is how long EXPLAIN waits for the replicas that come after the
-// quorum.
+// traceTimeout is how long EXPLAIN waits for the replicas that answer after a quorum has been reached.
 const traceTimeout = 250 * time.Millisecond
 
 // appendTimed appends the transaction's group, and measures what that takes.
@@ -74,8 +72,8 @@ func appendTimed(ctx context.Context, s *session.Session) (*appendTimes, error) 
 	return t, nil
 }
 
-// roundTrips asks each member something that it answers from memory, and
-// returns how long that took.
+// roundTrips sends each member a request that the member answers from memory, and returns the time that each request
+// took.
 func roundTrips(ctx context.Context, e *engine.Engine, id replication.StreamID, config replication.Configuration) []time.Duration {
 	times := make([]time.Duration, len(config.Members))
 	var asking sync.WaitGroup
@@ -84,7 +82,8 @@ func roundTrips(ctx context.Context, e *engine.Engine, id replication.StreamID, 
 		one.Members = []replication.NodeID{m}
 		asking.Go(func() {
 			began := time.Now()
-			// A member that does not answer gets no time. The append itself will show whether it is down.
+			// A member that does not answer is left out of the result. The append itself will show whether the member
+			// is down.
 			if st, err := e.Status.Replicas(ctx, id, one); err == nil && st[0].Reached {
 				times[i] = time.Since(began)
 			}

@@ -31,7 +31,7 @@ func (e *explanation) result(stmt *sql.Explain) *session.Result {
 	return &session.Result{Rows: &session.RowList{Rows: rows}, Tag: stmt.Tag()}
 }
 
-// lines are the rows of the answer: one of JSON, or one a line.
+// lines returns the rows of the answer. JSON takes a single row, and the text format takes one row for each line.
 func (e *explanation) lines() []string {
 	if e.options.json {
 		return []string{e.json()}
@@ -93,7 +93,7 @@ func (e *explanation) actual(a *query.ExplainActual) string {
 	return fmt.Sprintf(" (actual time=%s..%s rows=%d loops=%d)", ms(a.Startup/loops), ms(a.Total/loops), perLoop(a), a.Loops)
 }
 
-// perLoop is the rows of one loop on average, rounded.
+// perLoop returns the average number of rows in one loop, rounded.
 func perLoop(a *query.ExplainActual) int64 {
 	if a.Loops == 0 {
 		return 0
@@ -167,7 +167,7 @@ func (o object) MarshalJSON() ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// plainJSON leaves < and > as they are.
+// plainJSON returns a JSON encoder that does not escape < and >.
 func plainJSON(b *bytes.Buffer) *json.Encoder {
 	enc := json.NewEncoder(b)
 	enc.SetEscapeHTML(false)
@@ -179,7 +179,7 @@ type jsonTime time.Duration
 
 func (d jsonTime) MarshalJSON() ([]byte, error) { return []byte(ms(time.Duration(d))), nil }
 
-// jsonCost has two decimals.
+// jsonCost is a cost that is encoded with two decimals.
 type jsonCost float64
 
 func (c jsonCost) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, "%.2f", float64(c)), nil }
@@ -199,12 +199,12 @@ func (e *explanation) json() string {
 	enc := plainJSON(&b)
 	enc.SetIndent("", "  ")
 	if err := enc.Encode([]object{top}); err != nil {
-		return "[]" // all of it can be encoded
+		return "[]" // this does not happen, because every value can be encoded
 	}
 	return strings.TrimSpace(b.String())
 }
 
-// numbers are the details that are numbers in JSON.
+// numbers has the names of the details that JSON shows as numbers.
 var numbers = map[string]bool{
 	"Entries Read": true, "Bytes Read": true, "Rows Removed by Filter": true, "Replicas": true, "Entries to Copy": true,
 }

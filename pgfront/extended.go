@@ -96,7 +96,8 @@ func (s *conversation) bindMessage(body []byte) error {
 		}
 	}
 	args, err := s.bindArgs(p, formats, &m)
-	if plan, inserts := p.plan.(*insert.Plan); inserts && err != nil { // the parameters have the types of its columns
+	// The parameters of an INSERT have the types of its columns.
+	if plan, inserts := p.plan.(*insert.Plan); inserts && err != nil {
 		defer s.beginPlanning(p.stmt)()
 		return plan.JudgeRefusal(err)
 	} else if err != nil {
@@ -255,8 +256,8 @@ func (s *conversation) syncMessage([]byte) error {
 	return nil
 }
 
-// endQuery ends the implicit transaction, if it is one, and says that the session
-// is ready for the next.
+// endQuery ends the transaction if it is an implicit one, and tells the client that the session is ready for the next
+// query.
 func (s *conversation) endQuery() {
 	defer s.Reserved().Release()
 	s.EndBatch()
@@ -268,13 +269,14 @@ func (s *conversation) endQuery() {
 // flushMessage answers Flush by sending the buffered output.
 func (s *conversation) flushMessage([]byte) error {
 	if next := s.Reader().Rest(); s.Out().HasGaps() && len(next) > 0 && next[0] == 'S' {
-		return nil // the client has not waited for the results: its Sync is here
+		return nil // the client's Sync has already arrived, so the client has not waited for the results
 	}
 	s.Out().Flush()
 	return s.Out().MustHaveNoGaps()
 }
 
-// execute starts or resumes a portal. It sends at most most rows, and leaves the rest for the next Execute.
+// execute starts or resumes a portal. The parameter most limits the number of rows that it sends. The remaining rows
+// are left for the next Execute.
 func (s *conversation) execute(p *portal, most int64) error {
 	stmt := p.prepared.stmt
 	s.NoteStatement(stmt)
@@ -314,7 +316,7 @@ func (s *conversation) execute(p *portal, most int64) error {
 		err = failure.Ended(ctx, err)
 	}
 	if !s.Tx().Block() && p.prepared.kind.has(irrevocable) {
-		s.Tx().Reads().Unpin() // it has ended the transaction, and later reads must see its effect
+		s.Tx().Reads().Unpin() // the statement has ended the transaction, and later reads must see its effect
 	}
 	p.prepared.audited().audit(s, err)
 	took := time.Since(began)
@@ -392,7 +394,7 @@ func (s *conversation) executeIn(ctx context.Context, p *portal, most int64) err
 	return r.Rows.Close()
 }
 
-// run starts a portal, if it does not run yet.
+// run starts a portal, unless the portal has already been started.
 func (s *conversation) run(ctx context.Context, p *portal) error {
 	_, isCopy := p.prepared.plan.(*copying.Plan)
 	switch {

@@ -31,7 +31,7 @@ func planDeclare(s *conversation, stmt *sql.DeclareCursor, types []query.OID, r 
 func (d *declarePlan) Params() []query.OID    { return d.query.params() }
 func (d *declarePlan) Columns() []query.Field { return nil }
 
-// Run lets the query run, and wait for FETCH.
+// Run starts the cursor's query, whose rows then wait for FETCH.
 func (d *declarePlan) Run(ctx context.Context, args []query.Value) (*session.Result, error) {
 	s, stmt := d.conv, d.stmt
 	if !stmt.Hold {

@@ -34,7 +34,7 @@ type sparePlan struct {
 	memory.Spare[prepared]
 	params []query.OID
 	result uint64      // see hashFields
-	style  query.Style // in which the literals were read
+	style  query.Style // the style in which the literals were parsed
 }
 
 // keepStatement stores a prepared statement under its name. It fails if there is no memory for the statement.
@@ -67,7 +67,8 @@ func (s *conversation) keepStatement(p *prepared) error {
 	return nil
 }
 
-// count charges the session for so many bytes of the statement, and for the query that the statement keeps alive.
+// count charges the session for the given bytes of the statement, and for the query text that the statement keeps
+// alive.
 func (k *keptStatement) count(bytes int64, query string) (err error) {
 	if err := k.kept.Keep(k.conv.Account(), bytes); err != nil {
 		return err

@@ -20,12 +20,13 @@ type kind struct {
 	needs right
 	rules rules
 	plan  func(*conversation, sql.Statement, []query.OID, *session.Resolver) (statement.Plan, error)
-	// explainer says what the statement would do, without doing it. It is nil unless the row has explain.
+	// explainer says what the statement would do, without doing it. It is nil unless the method explain was called on
+	// the row.
 	explainer func(context.Context, admin.Session, sql.Statement) (*query.ExplainNode, error)
 
 	syntax  *sql.Syntax              // nil if package sql knows the statement
 	of      reflect.Type             // of the statement
-	matches func(sql.Statement) bool // nil: all statements of that type
+	matches func(sql.Statement) bool // nil means that the row matches all statements of that type
 }
 
 // right is what a statement demands of the role that runs it.
@@ -37,7 +38,7 @@ const (
 	superuser              // admit refuses it to all other roles
 )
 
-// rules are a set of the following.
+// rules is a set of the following flags.
 type rules uint8
 
 const none rules = 0
@@ -57,8 +58,8 @@ const irrevocable = notInBlock | closesGroup
 
 func (k *kind) has(r rules) bool { return k.rules&r != 0 }
 
-// admit checks a statement against the right and the rules of its kind, and returns an error if it may not run now.
-// Every way of running a statement calls admit.
+// admit checks a statement against the right and the rules of its kind, and returns an error if the statement may not
+// run now. Every way of running a statement calls admit.
 func (k *kind) admit(ctx context.Context, s session.Driver, stmt sql.Statement) error {
 	if k.has(irrevocable) && !s.Tx().Block() {
 		s.KeepSessionChanges()
@@ -145,7 +146,8 @@ func protocolTask[S sql.Statement](run func(context.Context, *conversation, S) e
 	}, needs, rules)
 }
 
-// returning is for a statement that makes its own result: rows with these fields, or only a tag.
+// returning makes the row for a statement that builds its own result, which is either rows with the given fields or
+// only a tag.
 func returning[S sql.Statement](
 	fields []query.Field, run func(context.Context, *session.Session, S) (*session.Result, error), needs right, rules rules,
 ) row[S] {
@@ -154,14 +156,14 @@ func returning[S sql.Statement](
 	}, needs, rules)
 }
 
-// task is for a statement that returns only its tag.
+// task makes the row for a statement that returns only its tag.
 func task[S sql.Statement](run func(context.Context, *session.Session, S) error, needs right, rules rules) row[S] {
 	return returning(nil, func(ctx context.Context, s *session.Session, stmt S) (*session.Result, error) {
 		return &session.Result{Tag: stmt.Tag()}, run(ctx, s, stmt)
 	}, needs, rules)
 }
 
-// command is a task of package admin.
+// command is like task, but for a function of package admin.
 func command[S sql.Statement](run func(context.Context, admin.Session, S) error, needs right, rules rules) row[S] {
 	return task(func(ctx context.Context, s *session.Session, stmt S) error {
 		return run(ctx, s.Admin(), stmt)
@@ -178,13 +180,14 @@ func own[T any, S interface {
 	return r
 }
 
-// when limits a row to some statements of its type. A later row takes the others.
+// when limits a row to those statements of its type that match. A later row of the table handles the remaining
+// statements.
 func (r row[S]) when(matches func(S) bool) row[S] {
 	r.matches = func(stmt sql.Statement) bool { return matches(stmt.(S)) }
 	return r
 }
 
-// explain gives a statement its EXPLAIN.
+// explain sets the function that answers EXPLAIN for the statement.
 func (r row[S]) explain(explain func(context.Context, admin.Session, S) (*query.ExplainNode, error)) row[S] {
 	r.explainer = func(ctx context.Context, s admin.Session, stmt sql.Statement) (*query.ExplainNode, error) {
 		return explain(ctx, s, stmt.(S))
@@ -209,7 +212,7 @@ func tableOf(rows ...anyRow) statementTable {
 	return t
 }
 
-// grammar lists the statements that own has added.
+// grammar lists the statements that the function own has added to the grammar.
 func (t statementTable) grammar() (list []sql.Syntax) {
 	for _, kinds := range t {
 		for _, k := range kinds {
@@ -221,7 +224,7 @@ func (t statementTable) grammar() (list []sql.Syntax) {
 	return list
 }
 
-// kindOf returns the row of a statement. TestEveryStatementHasRow makes sure that there is one.
+// kindOf returns the row of a statement. TestEveryStatementHasRow makes sure that every statement has a row.
 func (t statementTable) kindOf(stmt sql.Statement) *kind {
 	for _, k := range t[reflect.TypeOf(stmt)] {
 		if k.matches == nil || k.matches(stmt) {

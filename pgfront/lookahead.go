@@ -50,7 +50,7 @@ func (l *lookahead) visitInput() (until int64) {
 	}
 }
 
-// visitMessage returns false if the walk ends before a message.
+// visitMessage visits one message. It returns false if the walk must end before that message.
 func (l *lookahead) visitMessage(kind byte, body wire.Body) bool {
 	switch name := body.CString(); kind {
 	case 'S', 'H', 'D':
@@ -71,7 +71,7 @@ func (l *lookahead) visitMessage(kind byte, body wire.Body) bool {
 	return false
 }
 
-// visitStatement returns false if the walk ends before a statement, which may be nil.
+// visitStatement visits stmt, which may be nil. It returns false if the walk must end before that statement.
 func (l *lookahead) visitStatement(stmt sql.Statement) bool {
 	if execute, ok := stmt.(*sql.Execute); ok && !execute.NoticesDraws() {
 		stmt = l.prepared(execute.Name)
@@ -79,7 +79,7 @@ func (l *lookahead) visitStatement(stmt sql.Statement) bool {
 	return l.accept(stmt)
 }
 
-// prepared returns the statement that a name is going to mean, or nil.
+// prepared returns the statement that a name will refer to after the Parse messages visited so far, or nil.
 func (l *lookahead) prepared(name string) sql.Statement {
 	if stmt, ok := l.parsed[name]; ok {
 		return stmt

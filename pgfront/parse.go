@@ -51,7 +51,7 @@ type longParse struct {
 	conv     *conversation
 	ctx      context.Context
 	total    int64 // bytes of all steps so far
-	reserved int64 // for the present step
+	reserved int64 // the bytes that are reserved for the present step
 }
 
 // admit implements sql.Admit. Like any large message, the text waits until it can borrow the memory. A loan is

@@ -78,7 +78,8 @@ func (s *conversation) refresh(p *prepared, checkAtStart bool) error {
 	return nil
 }
 
-// replan replaces the plan of p. The client has been told the types of its parameters and its result, so they stay.
+// replan replaces the plan of p. The client has already been told the types of the parameters and of the result, so
+// these types must not change.
 func (s *conversation) replan(p *prepared, params []query.OID, result uint64) error {
 	next := &prepared{stmt: p.stmt, types: params}
 	if err := s.makePlan(next); err != nil {

@@ -35,8 +35,8 @@ func newPlanKey(text string, types []query.OID) planKey {
 	return planKey{text: text, types: string(packed)}
 }
 
-// keptPlan is a cached statement. A generic statement that cannot replace its original queries is cached without a
-// plan, so that it is not tried again.
+// keptPlan is a cached statement. If the generic form of a query cannot stand in for the query as it was written, the
+// form is cached without a plan, so that it is not tried again.
 type keptPlan = memory.Spare[prepared]
 
 // maxKeptPlans limits the plans of one session.
@@ -56,7 +56,7 @@ func (c *planCache) planUnnamed(p *prepared, text string) error {
 	return err
 }
 
-// plan is makePlan after a call of find. It reports whether the plan may be kept.
+// plan is like makePlan, but must follow a call of find. It reports whether the new plan may be cached.
 func (c *planCache) plan(p *prepared) (reusable bool, err error) {
 	if err := c.conv.makePlan(p); err != nil {
 		return false, err
@@ -88,7 +88,7 @@ func (c *planCache) get(key planKey) *prepared {
 	return nil
 }
 
-// keep adds a plan for a key that has none. In a full cache it replaces a random one.
+// keep adds a plan for a key that has none. If the cache is full, the plan replaces a random one.
 func (c *planCache) keep(key planKey, p *prepared) {
 	for other := range c.plans {
 		if len(c.plans) < maxKeptPlans {

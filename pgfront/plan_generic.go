@@ -54,7 +54,7 @@ func numberType(literal string) query.OID {
 	return datum.Int8OID
 }
 
-// bind returns a portal of the kept plan for g, or nil. g may be nil.
+// bind returns a portal for the cached plan of g, or nil if that plan cannot be used. g may be nil.
 func (c *planCache) bind(g *genericQuery) *portal {
 	if g == nil {
 		return nil
@@ -90,8 +90,8 @@ func (c *planCache) planSimple(p *prepared, g *genericQuery) error {
 	return err
 }
 
-// learn plans a generic statement when it comes for the second time, so that a query that is never repeated is planned
-// only once.
+// learn plans a generic statement when the statement arrives for the second time, so that a query that is never
+// repeated is planned only once.
 func (c *planCache) learn(g *genericQuery, written sql.Statement) {
 	server := c.conv.Node()
 	if c.get(g.key) != nil || !c.recent.repeats(g.key) {
@@ -131,7 +131,7 @@ type recentKeys struct {
 	next   int
 }
 
-// repeats notes a key, and reports whether it was noted before.
+// repeats records a key, and reports whether the key had been recorded before.
 func (r *recentKeys) repeats(key planKey) bool {
 	hash := uint32(xxhash.Sum64String(key.text))
 	if slices.Contains(r.hashes[:], hash) {

@@ -48,9 +48,9 @@ func pinningPlan(plan statement.Plan) statement.Plan {
 	return nil
 }
 
-// learnsColumns reports whether a statement that is being bound may postpone the check of its columns until it pins
-// its streams. A linearizable statement may do so only if pinning is certain to ask the members. Above READ COMMITTED
-// it is not, because the streams may already be pinned.
+// learnsColumns reports whether a statement that is being bound may postpone the check of its columns until it pins its
+// streams. A linearizable statement may do so only if pinning is certain to ask the members. Above READ COMMITTED that
+// is not certain, because the streams may already be pinned.
 func (s *conversation) learnsColumns(p *prepared) bool {
 	if pinningPlan(p.plan) == nil || !s.Reader().ExecuteFollows() {
 		return false
@@ -66,7 +66,8 @@ func (s *conversation) learnsColumns(p *prepared) bool {
 }
 
 // askMembers asks the members of a statement's streams for changes of their definitions, if the session's read
-// consistency requires that. It returns nil if the members confirm the definitions, and otherwise the streams.
+// consistency requires that. It returns nil if the members confirm the definitions. Otherwise it returns the
+// unconfirmed streams.
 func (s *conversation) askMembers(p *prepared) (unconfirmed []session.Dependency) {
 	if pinningPlan(p.plan) == nil || p.names.Follows() || s.Reads().Consistency() != engine.Fresh {
 		return nil
@@ -92,7 +93,8 @@ func (s *conversation) catchUp(p *prepared) error {
 	return s.confirmColumns(p, unconfirmed)
 }
 
-// confirmColumns returns an error unless this node knows all changes of some of a statement's streams.
+// confirmColumns returns an error unless this node knows all changes of the statement's streams that are listed in
+// deps.
 func (s *conversation) confirmColumns(p *prepared, deps []session.Dependency) error {
 	confirm := func() error {
 		_, err := p.names.Confirm(session.LookupTimeout, deps)
@@ -109,7 +111,7 @@ func (s *conversation) confirmResult(p *prepared) error {
 	if p.columns() == nil {
 		return nil
 	}
-	s.askMembers(p) // if they do not answer, each execution checks the columns or fails
+	s.askMembers(p) // if the members do not answer, each execution checks the columns or fails
 	if s.isOutdated(p) {
 		return s.makePlan(p)
 	}

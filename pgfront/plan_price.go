@@ -21,7 +21,7 @@ import (
 // The price of a plan is its size in memory, measured by walking its objects. The length of the text would be a poor
 // estimate: SELECT * has a node for each column of its stream.
 
-// planPackages are those whose types belong to one plan, or never change.
+// planPackages lists the packages whose types either belong to one plan or never change.
 var planPackages = []string{
 	reflect.TypeFor[query.Prepared]().PkgPath(), reflect.TypeFor[relation.Desc]().PkgPath(),
 	reflect.TypeFor[rowcodec.Decoder]().PkgPath(),

@@ -34,14 +34,15 @@ type portal struct {
 	formats  []int16
 	result   *session.Result // nil: not run yet
 	ended    bool            // all rows have been sent
-	entered  bool            // it is being started or described. A FETCH may name the portal that it runs in
-	cursor   *cursor         // set by DECLARE, or when FETCH first names the portal
-	hold     bool            // the cursor was declared WITH HOLD
-	held     bool            // the cursor has outlived its transaction
-	reused   bool            // it is conversation.insertPortal
-	depth    int             // the number of savepoints when the cursor was declared
+	// The portal is being started or described. A FETCH may name the very portal that it runs in.
+	entered  bool
+	cursor   *cursor // set by DECLARE, or when FETCH first names the portal
+	hold     bool    // the cursor was declared WITH HOLD
+	held     bool    // the cursor has outlived its transaction
+	reused   bool    // it is conversation.insertPortal
+	depth    int     // the number of savepoints when the cursor was declared
 	made     time.Time
-	declared sql.Statement // the DECLARE, if it was one
+	declared sql.Statement // the DECLARE statement, if one created the portal
 	role     rights.OID    // the role that runs the portal
 	kept     memory.Charge
 	query    memory.TextCharge
@@ -51,7 +52,7 @@ type portal struct {
 	suspended *session.Call // nil unless Execute has left rows for later
 }
 
-// newPortal returns a portal for Bind, which has closed the unnamed one.
+// newPortal returns a portal for Bind, which has already closed the unnamed portal.
 func (s *conversation) newPortal(name string, p *prepared) *portal {
 	if plan, ok := p.plan.(*insert.Plan); !ok || name != "" || !plan.IsPlain() {
 		return &portal{name: name, prepared: p}
@@ -60,10 +61,11 @@ func (s *conversation) newPortal(name string, p *prepared) *portal {
 	return &s.insertPortal
 }
 
-// count charges the session for the portal. message is the size of the message that created it. The portal's query
-// accounts for its own rows.
+// count charges the session for the portal. The parameter message is the size of the message that created the portal.
+// The portal's query accounts for its own rows.
 func (p *portal) count(s *conversation, message int) (err error) {
-	if p.name == "" && p.declared == nil { // it is replaced by the next one, and has waited for its share
+	// The next unnamed portal replaces this one, and its message has already waited for memory.
+	if p.name == "" && p.declared == nil {
 		return p.kept.Count(s.Account(), int64(message))
 	}
 	if err := p.kept.Keep(s.Account(), int64(message)+sql.OwnFootprint(p.prepared.stmt)+reading.ScanBytes); err != nil {
@@ -85,7 +87,7 @@ func (p *portal) close() {
 		p.suspended = nil
 	}
 	if p.result != nil && p.result.Rows != nil {
-		_ = p.result.Rows.Close() // an error of the rows was returned by Err before
+		_ = p.result.Rows.Close() // Err has already returned any error of the rows
 	}
 	if p.reused {
 		*p = portal{}
@@ -126,8 +128,8 @@ func (s *conversation) makeCursor(p *portal, k keeping) {
 	p.result.Rows = p.cursor
 }
 
-// portals are those of one session by name. The unnamed one lasts until the next Bind or Query. The
-// others last until they are closed, or until their transaction ends.
+// portals holds the portals of one session by name. The unnamed portal lasts until the next Bind or Query. A named
+// portal lasts until it is closed, or until its transaction ends.
 type portals struct {
 	unnamed *portal // not in the map, since each prepared INSERT would add it, find it and delete it there
 	named   map[string]*portal
@@ -159,7 +161,8 @@ func (ps *portals) find(name string) (*portal, error) {
 	return nil, &pgerror.Error{Code: pgerrcode.InvalidCursorName, Message: fmt.Sprintf("portal \"%s\" does not exist", name)}
 }
 
-// cursor finds the portal that FETCH names: one of DECLARE, or one that was bound and returns rows.
+// cursor finds the portal that FETCH names. That is either a portal that DECLARE created, or a portal that Bind created
+// and that returns rows.
 func (ps *portals) cursor(name string) (*portal, error) {
 	p := ps.named[name]
 	if p == nil || p.result != nil && p.result.Rows == nil {
@@ -186,7 +189,7 @@ func (ps *portals) close(name string) {
 	p.close()
 }
 
-// closeIf closes some of the named portals.
+// closeIf closes the named portals for which the given function returns true.
 func (ps *portals) closeIf(ends func(*portal) bool) {
 	for name, p := range ps.named {
 		if ends(p) {
@@ -213,8 +216,8 @@ func closeCursor(_ context.Context, s *conversation, stmt *sql.CloseCursor) erro
 	return nil
 }
 
-// ReadHeld reads the rows that cursors WITH HOLD need after their transaction, which is about to
-// commit. Once it has, KeepHeld keeps these cursors.
+// ReadHeld reads the rows that cursors WITH HOLD need after their transaction, which is about to commit. After the
+// commit, KeepHeld keeps these cursors.
 func (ps *portals) ReadHeld(ctx context.Context) error {
 	for _, p := range ps.named {
 		if !p.hold || p.held {
@@ -235,13 +238,13 @@ func (ps *portals) KeepHeld() {
 
 // EndTransaction closes the portals that do not outlive their transaction.
 func (ps *portals) EndTransaction() {
-	ps.close("") // mostly the only one
+	ps.close("") // the unnamed portal is usually the only one
 	if len(ps.named) > 0 {
 		ps.closeIf(func(p *portal) bool { return !p.held })
 	}
 }
 
-// ReleaseSavepoint gives the cursors of savepoint n, and of later ones, to the one before.
+// ReleaseSavepoint gives the cursors of savepoint n, and of later ones, to the savepoint before n.
 func (ps *portals) ReleaseSavepoint(n int) {
 	for _, p := range ps.named {
 		p.depth = min(p.depth, n)

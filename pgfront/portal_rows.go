@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// sendRows sends up to most rows of a portal, all if most is 0; it returns how many, and
-// whether that was the end.
+// sendRows sends the rows of a portal. The parameter most limits their number, and 0 means no limit. It returns how
+// many rows it has sent, and whether it has reached the end.
 func (s *conversation) sendRows(ctx context.Context, p *portal, most int64) (n int64, ended bool, err error) {
 	fields := p.prepared.plan.Columns()
 	ids := s.Claims().ReturnedIDs(fields)
@@ -57,7 +57,7 @@ func (s *conversation) sendRows(ctx context.Context, p *portal, most int64) (n i
 func (s *conversation) executeFirst(ctx context.Context, p *portal, q *query.Prepared, most int64) error {
 	_, err := statement.RepeatOvertaken(s.Session(), q, func() (int64, error) {
 		if p.result != nil {
-			_ = p.result.Rows.Close() // they have failed
+			_ = p.result.Rows.Close() // the rows have already failed
 			p.result = nil
 		}
 		before := s.Meter().Rows()

@@ -99,7 +99,7 @@ func planArgs(s *conversation, stmt *sql.Execute, p *prepared) (*query.Exprs, er
 type executePlan struct {
 	conv  *conversation
 	stmt  *sql.Execute
-	inner prepared // as it was when EXECUTE was planned
+	inner prepared // the prepared statement as it was when EXECUTE was planned
 	args  *query.Exprs
 }
 

@@ -27,7 +27,7 @@ import (
 type prepared struct {
 	name  string
 	stmt  sql.Statement
-	types []query.OID // as the client gave them
+	types []query.OID // the types of the parameters, as the client gave them
 	kind  *kind       // set with plan
 	plan  statement.Plan
 	names *session.Resolver // the resolver that plan uses
@@ -55,7 +55,7 @@ func (p *prepared) Normalized() string {
 	return p.normalized
 }
 
-// params and columns are those of the plan; an empty statement has none.
+// params and columns return the parameters and the columns of the plan. An empty statement has neither.
 func (p *prepared) params() []query.OID {
 	if p.plan == nil {
 		return nil
@@ -92,8 +92,7 @@ func (p *prepared) activityText() string {
 	return p.stmt.Text()
 }
 
-// statements are the prepared statements of one session by name. The unnamed one lasts until the
-// next Parse.
+// statements holds the prepared statements of one session by name. The unnamed statement lasts until the next Parse.
 type statements map[string]keptStatement
 
 func (ss statements) find(name string) (*prepared, error) {
@@ -111,7 +110,7 @@ func errNoStatement(name string) error {
 	return &pgerror.Error{Code: pgerrcode.InvalidSQLStatementName, Message: fmt.Sprintf("prepared statement \"%s\" does not exist", name)}
 }
 
-// findBytes is find without a copy of the name.
+// findBytes is like find, but takes the name as bytes, to avoid copying it.
 func (ss statements) findBytes(name []byte) (*prepared, error) {
 	if k, ok := ss[string(name)]; ok {
 		return k.planned()

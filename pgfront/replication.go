@@ -20,9 +20,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// subscriber is a client that has connected with replication=database. Beside SQL it may send replication commands, each
-// alone in a Query. They have a grammar of their own, and no rows in the table of statements. While it streams, package
-// slots uses it as the connection.
+// subscriber is a client that has connected with replication=database. Besides SQL, the client may send replication
+// commands, each alone in a Query. These commands have a grammar of their own, and no rows in the table of statements.
+// During streaming, package slots uses the subscriber as its connection.
 type subscriber struct {
 	conv   *conversation
 	broken error // why the session cannot go on; only Receive sets it
@@ -122,7 +122,8 @@ func (c *subscriber) createSlot(ctx context.Context, cmd logical.CreateSlot) err
 // startReplication runs START_REPLICATION.
 func (c *subscriber) startReplication(ctx context.Context, cmd logical.Start) error {
 	s := c.conv
-	timeout, _ := settings.ParseDuration(s.Settings().Get("wal_sender_timeout")) // it was checked when it was set
+	// The value was checked when it was set.
+	timeout, _ := settings.ParseDuration(s.Settings().Get("wal_sender_timeout"))
 	s.Out().Box().SetWriteTimeout(timeout)
 	defer s.Out().Box().SetWriteTimeout(0)
 	defer s.Life().Await()()
@@ -168,7 +169,7 @@ func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 	return nil, failure.ErrClientGone
 }
 
-// message reads a message, until ctx ends.
+// message reads the next message. It gives up when ctx ends.
 func (c *subscriber) message(ctx context.Context) (kind byte, body []byte, err error) {
 	life, woken := c.conv.Life(), make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {

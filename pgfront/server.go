@@ -35,7 +35,7 @@ const LevelAudit = session.LevelAudit
 // So it first lets the sessions finish their transactions, and stops the remaining ones only at its deadline.
 type Server struct {
 	node   *session.Node
-	cfg    *Config // with the defaults that NewNode has filled in
+	cfg    *Config // the configuration, with the defaults that NewNode has filled in
 	kinds  statementTable
 	logins *login.Authenticator
 	review login.Review
@@ -71,16 +71,16 @@ func New(c Config) (_ *Server, err error) {
 	return s, nil
 }
 
-// Logins returns what authenticates the clients of this node.
+// Logins returns the Authenticator for the clients of this node.
 func (s *Server) Logins() *login.Authenticator { return s.logins }
 
-// Activity returns what answers other nodes about the sessions of this one.
+// Activity returns the object that answers other nodes about this node's sessions.
 func (s *Server) Activity() *activity.Cluster { return s.node.Activity() }
 
 // Cluster returns the cluster as this node sees it.
 func (s *Server) Cluster() *cluster.View { return s.node.Cluster() }
 
-// acceptPause is how long not to accept clients after a failure.
+// acceptPause is how long the server waits after a failed Accept before it tries again.
 const acceptPause = 50 * time.Millisecond
 
 // Serve answers the clients that connect to l. It returns nil after Shutdown.
@@ -249,7 +249,7 @@ func (s *Server) sessionWith(pid int32) *conversation {
 	return s.sessions[pid]
 }
 
-// sessionsNow lists the sessions that there are.
+// sessionsNow lists the sessions that currently exist.
 func (s *Server) sessionsNow() []*conversation {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -43,8 +43,8 @@ func (w *watch) start() {
 	w.armed = true
 }
 
-// isOn reports whether a statement is being watched. Only the session's goroutine may call it: that goroutine is the
-// only one to write since, so it needs no lock to read it.
+// isOn reports whether a statement is being watched. Only the session's goroutine may call it: no other goroutine
+// writes w.since, so the session's goroutine can read that field without a lock.
 func (w *watch) isOn() bool { return !w.since.IsZero() }
 
 // look runs when the timer fires.

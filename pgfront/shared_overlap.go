@@ -37,7 +37,7 @@ type overlappedInserts struct {
 	// undecided has the rows of the inserts with ON CONFLICT. They enter the transaction's group when their trials have
 	// accepted them.
 	undecided session.Group
-	bytes     int // about the size of inserts, passed and undecided
+	bytes     int // the approximate size of the fields inserts, passed and undecided
 	kept      memory.Charge
 }
 
@@ -50,7 +50,7 @@ type postponedInsert struct {
 
 	outcomes *usage.Outcomes
 
-	// These describe the session when the INSERT had run.
+	// The following fields describe the session just after the INSERT ran.
 	statement *prepared
 	outputAt  int // its place in the held output
 	passedAt  int // the length of overlappedInserts.passed
@@ -66,7 +66,8 @@ type passedMessage struct {
 const (
 	// maxOverlapBytes limits the memory of a session that runs ahead. At the limit, the session waits for its trials.
 	maxOverlapBytes = 4 << 20
-	// These are about the sizes of a postponedInsert with its request, and of a passedMessage without its body.
+	// These constants are the approximate sizes of a postponedInsert with its request, and of a passedMessage without
+	// its body.
 	postponedBytes, passedBytes = 1024, 32
 )
 
@@ -119,7 +120,8 @@ func (o *overlappedInserts) UndecidedRows() *session.Group {
 	return &o.undecided
 }
 
-// Await implements session.ReadAhead. For a postponed INSERT it returns the placeholder postponed.
+// Await implements session.ReadAhead. For a postponed INSERT it returns the variable postponed, as a placeholder for
+// the result.
 func (o *overlappedInserts) Await(ctx context.Context, trial *session.Group, finish func(context.Context) (*session.Result, error)) (*session.Result, error) {
 	s, insert := o.conv, o.offered
 	if insert == nil {
@@ -154,7 +156,7 @@ func (o *overlappedInserts) beforeMessage() error {
 		o.bytes += passedBytes + len(next.body)
 		return nil
 	}
-	defer s.Out().Flush() // a Flush may have been passed
+	defer s.Out().Flush() // the session may have run ahead past a Flush message
 	unanswered, err := o.catchUp()
 	if err != nil {
 		s.refuseMessage('E', err)
@@ -205,8 +207,8 @@ func (o *overlappedInserts) beforeStatement(plan statement.Plan) error {
 	return err
 }
 
-// catchUp writes the results of the pending inserts. If one fails, it takes the session back to that INSERT, and returns
-// its error and the messages that have followed it.
+// catchUp writes the results of the pending inserts. If an INSERT fails, catchUp takes the session back to that INSERT,
+// and returns the error and the messages that followed the INSERT.
 func (o *overlappedInserts) catchUp() (unanswered []passedMessage, err error) {
 	s, inserts, passed := o.conv, o.inserts, o.passed
 	held, written := s.Out().CopyHeld(), 0
@@ -223,14 +225,14 @@ func (o *overlappedInserts) catchUp() (unanswered []passedMessage, err error) {
 	return nil, nil
 }
 
-// drop forgets the pending inserts, and the output from the place of the first one's result.
+// drop forgets the pending inserts, and discards the output from the place where the first of their results would go.
 func (o *overlappedInserts) drop() {
 	o.conv.Out().DropHeld()
 	o.kept.Release()
 	*o = overlappedInserts{conv: o.conv}
 }
 
-// complete waits for the trial, and writes the result. The wait can be cancelled, and time out, like a statement.
+// complete waits for the trial, and writes the result. Like a statement, the wait can be cancelled and can time out.
 func (p *postponedInsert) complete(s *conversation) error {
 	ctx, end := s.beginPrepared(p.statement)
 	defer end()

@@ -65,7 +65,7 @@ func newStatementTable() statementTable {
 		command(admin.GrantConsumer, perObject, ddl),
 		command(admin.DropConsumer, perObject, ddl),
 
-		// Nodes and clusters. own adds a statement to the grammar.
+		// Nodes and clusters. The function own adds a statement to the grammar.
 		own("ALTER NODE", command(admin.AlterNode, superuser, ddl).explain(admin.ExplainAlterNode)),
 		own("DROP NODE", command(admin.DropNode, superuser, ddl).explain(admin.ExplainDropNode)),
 		own("CREATE CLUSTER", command(admin.CreateCluster, superuser, ddl)),

@@ -105,7 +105,8 @@ func (st *steward) relieve(stuck []stuckReader) {
 		if excess <= 0 {
 			break
 		}
-		excess -= r.bytes // count it even if it is not due yet, or a later reader would be ended instead
+		// Count this reader even if it is not due yet, because otherwise a later reader would be ended in its place.
+		excess -= r.bytes
 		if urgent || r.stalled > stuckAfter {
 			r.conv.Conn().GiveUp(session.ErrStuck)
 			node.NoteFreed()

@@ -25,7 +25,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// planTrim plans TRIM STREAM s TO n and TRIM STREAM s BEFORE x, whose n and x are expressions.
+// planTrim plans TRIM STREAM s TO n and TRIM STREAM s BEFORE x, where n and x are expressions.
 func planTrim(s *session.Session, stmt *sql.TrimStream, types []query.OID, r *session.Resolver) (statement.Plan, error) {
 	if _, err := r.StreamFor(stmt, stmt.Stream); err != nil {
 		return nil, err
@@ -59,12 +59,12 @@ func planTrimTo(s *session.Session, stmt *sql.TrimStream, types []query.OID, r *
 	return c, err
 }
 
-// trimStream trims a stream to an entry id or, with isTime, to the first entry at or after a time. read lists the
-// streams from which the value to was computed.
+// trimStream trims a stream to an entry id or, with isTime, to the first entry at or after a time. The parameter read
+// lists the streams from which that id or time was computed.
 func trimStream(
 	ctx context.Context, s *session.Session, stmt *sql.TrimStream, to query.Value, isTime bool, read []session.Dependency,
 ) (*session.Result, error) {
-	// A fresh look-up, because a trim cannot be undone.
+	// Look the stream up in a fresh catalog, because a trim cannot be undone.
 	desc, err := s.Admin().FindStream(ctx, stmt, stmt.Stream, rights.Truncate)
 	if err == nil {
 		desc, err = s.Cluster().Catalog.AwaitRecovered(ctx, desc)

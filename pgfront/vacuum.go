@@ -37,7 +37,7 @@ func vacuumFull(ctx context.Context, s *session.Session, _ *sql.VacuumFull) erro
 	return nil
 }
 
-// purgeProgress chooses what a client is told of a purge.
+// purgeProgress decides which progress messages a client gets during a purge.
 type purgeProgress struct {
 	began time.Time
 	last  map[string]toldStep // by node
@@ -48,8 +48,8 @@ type toldStep struct {
 	after time.Duration
 }
 
-// A node's progress is reported at most every stepNotice if it has begun a new step, and every bytesNotice within a
-// step.
+// A node's progress is reported at most once per stepNotice if the node has begun a new step, and at most once per
+// bytesNotice within a step.
 const stepNotice, bytesNotice = time.Second, 30 * time.Second
 
 // news returns a progress message for a node, or "" if there is nothing new to report.

@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Node holds the rights that all sessions of a node share. When the rights change, it interrupts the waits that
+// Node holds the rights that all sessions of a node share. When the rights change, the Node interrupts the waits that
 // depend on a Permit. It is safe for concurrent use.
 type Node struct {
 	catalog *catalog.Catalog

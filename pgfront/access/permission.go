@@ -30,7 +30,7 @@ func (s *Session) SeesAll() bool {
 }
 
 // consumed returns the owner and grants of the stream that the consumer d reads. If d is not the consumer of an
-// existing stream, it returns d's own.
+// existing stream, consumed returns the owner and grants of d itself.
 func (s *Session) consumed(d *state.Desc) *rights.Access {
 	if d.Consumer != nil {
 		if stream, ok := s.known().StreamByID(d.Consumer.Stream); ok {
@@ -52,7 +52,7 @@ func (s *Session) MayClaim(d *state.Desc) error {
 	return mayConsume(s.known(), a, d)
 }
 
-// mayConsume returns an error unless a has USAGE on a consumer, and may read its stream.
+// mayConsume returns an error unless the actor has USAGE on a consumer, and may read the consumer's stream.
 func mayConsume(now *state.Snapshot, a *rights.Actor, d *state.Desc) error {
 	if !a.MaySchema(rights.Usage) {
 		return errSchemaDenied()
@@ -88,7 +88,7 @@ func (s *Session) MayFind(d *state.Desc, exists bool) bool {
 	return exists && may
 }
 
-// MayUse returns an error unless the session has some privileges on a stream.
+// MayUse returns an error unless the session has the privileges p on a stream.
 func (s *Session) MayUse(d *state.Desc, p rights.Privileges) error {
 	a, err := s.Actor()
 	switch {
@@ -100,8 +100,8 @@ func (s *Session) MayUse(d *state.Desc, p rights.Privileges) error {
 	return s.node.mayGiveRows(a, p)
 }
 
-// MustOwn returns an error unless the session may alter and drop a stream or a consumer. The owner of a stream may do so
-// with its consumers.
+// MustOwn returns an error unless the session may alter and drop a stream or a consumer. The owner of a stream may also
+// alter and drop the stream's consumers.
 func (s *Session) MustOwn(d state.Desc) error {
 	a, err := s.Actor()
 	switch {
@@ -126,7 +126,7 @@ func (s *Session) MayCreate() (owner rights.OID, err error) {
 	return a.Role.OID, nil
 }
 
-// MustBeSuper returns an error unless the session may do what concerns the whole cluster.
+// MustBeSuper returns an error unless the session may run statements that concern the whole cluster.
 func (s *Session) MustBeSuper(stmt sql.Statement) error {
 	a, err := s.Actor()
 	if err != nil || a.Super() {
@@ -152,8 +152,8 @@ func (s *Session) MayReadSystem(d *relation.Desc) error {
 	return ErrNoPrivilege(d.Name)
 }
 
-// systemReaders lists the restricted relations of pg_catalog. Each maps to the role that may read it besides
-// superusers, or to 0 if there is none.
+// systemReaders lists the restricted relations of pg_catalog. It maps each relation to the role that may read the
+// relation besides superusers, or to 0 if there is no such role.
 var systemReaders = map[string]rights.OID{
 	"pg_authid": rights.PgReadAllData, "pg_shadow": rights.PgReadAllData,
 	"pg_backend_memory_contexts": rights.PgReadAllStats, "pg_shmem_allocations": rights.PgReadAllStats,
@@ -191,8 +191,8 @@ func mayStill(
 	return ErrNoPrivilege(name)
 }
 
-// MaySignal returns an error unless the session may signal another one. It needs pg_signal_backend, or the rights of
-// the other session's role.
+// MaySignal returns an error unless the session may signal another one. The session needs pg_signal_backend, or the
+// rights of the other session's role.
 func (s *Session) MaySignal(other *activity.Session, signal activity.Signal) error {
 	a, err := s.Actor()
 	if err != nil {

@@ -24,11 +24,11 @@ type Permit struct {
 	user   rights.OID // the login role
 	role   rights.OID // the role that the session acts as
 	stream replication.StreamID
-	name   string // the stream's, as the client knows it
+	name   string // the name of the stream, as the client knows it
 	needs  rights.Privileges
 	lease  time.Duration // a claim's lease, which the stream must allow; otherwise 0
 	seen   *rights.State // the rights with which the last check passed
-	draft  *state.Draft  // the changes of the transaction that count too, or nil
+	draft  *state.Draft  // the transaction's uncommitted changes, which the check takes into account; or nil
 
 	held    context.Context // see Hold
 	within  context.Context // the parent context of held
@@ -72,8 +72,8 @@ func (s *Session) PermitToClaim(d *state.Desc, lease time.Duration) Permit {
 	return p
 }
 
-// PermitToRead returns the Permit for a scan. granted is the actor that MayRun has accepted, or nil for the current
-// role.
+// PermitToRead returns the Permit for a scan. The parameter granted is the actor that MayRun has accepted, or nil for
+// the current role.
 func (s *Session) PermitToRead(d *state.Desc, granted *rights.Actor) Permit {
 	p := s.Permit(d, rights.Select)
 	if granted != nil {
@@ -140,7 +140,7 @@ func (p *Permit) Hold(ctx context.Context) (context.Context, error) {
 		return p.held, nil
 	}
 	p.Close()
-	same := p.node.unchanged() // get this before the check, so that any later change ends the wait
+	same := p.node.unchanged() // get this context before the check, so that any later change ends the wait
 	if err := p.Check(); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,6 @@
 // Package activity finds and signals the sessions of all nodes of a cluster, for walle.cluster_sessions,
 // pg_cancel_backend and pg_terminate_backend. It owns the process numbers, and the calls between nodes. It checks no
-// rights: the node that runs the statement does, and nodes trust each other.
+// rights, because the node that runs the statement checks them, and nodes trust each other.
 //
 // Start with Cluster.List.
 //
@@ -32,8 +32,8 @@ type Session struct {
 	Client                string // its address
 	Application           string
 	State                 string // active, idle, idle in transaction …
-	Statement             string // the start of the running one, or of the last one
-	QueryID               uint64 // of that statement in pg_stat_statements; 0 if it has none
+	Statement             string // the start of the running statement, or else of the last one
+	QueryID               uint64 // the id of that statement in pg_stat_statements; 0 if it has none
 	Started, StateSince   time.Time
 	InFlight              int    // appends that are not answered yet
 	TLSVersion, TLSCipher string // "" without TLS
@@ -54,7 +54,7 @@ const (
 type Local interface {
 	List() []Session
 	Find(pid int32) (Session, bool)
-	// Signal reports whether there is such a session.
+	// Signal sends a signal to the session with the given pid, and reports whether that session exists.
 	Signal(pid int32, signal Signal) bool
 }
 
@@ -71,7 +71,7 @@ type Unreachable struct {
 	Err  error
 }
 
-// List returns the sessions of those nodes that answer, and the other nodes.
+// List returns the sessions of the nodes that answer, and lists the nodes that do not answer.
 func (c *Cluster) List(ctx context.Context, nodes []state.Node) ([]Session, []Unreachable) {
 	return c.askAll(ctx, nodes, request{})
 }
@@ -98,7 +98,7 @@ func (c *Cluster) Find(ctx context.Context, nodes []state.Node, pid int32) (*Ses
 // Signal sends a signal to a session that Find has returned, and reports whether the session received it. If its node
 // is unreachable, the outcome is unknown.
 func (c *Cluster) Signal(ctx context.Context, nodes []state.Node, s *Session, signal Signal) (bool, []Unreachable) {
-	if s.Node == c.Self { // also on a node that has not read the catalog
+	if s.Node == c.Self { // this works even on a node that has not read the catalog
 		return c.Local.Signal(s.PID, signal), nil
 	}
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n state.Node) bool { return n.Name != s.Node })
@@ -148,7 +148,7 @@ func (c *Cluster) ask(ctx context.Context, node replication.NodeID, r request) (
 	return sessions, err
 }
 
-// Register makes mux answer the calls of other nodes about the sessions of this one.
+// Register makes mux answer other nodes that ask about this node's sessions.
 func (c *Cluster) Register(mux *rpc.Mux) {
 	sessionsCall.Handle(mux, rpc.Infallible(func(_ context.Context, r request) []Session { return c.answer(r) }))
 }

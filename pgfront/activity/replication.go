@@ -8,14 +8,14 @@ import (
 // Sender is the START_REPLICATION that a session runs.
 type Sender struct {
 	Slot       string
-	CatchingUp bool // it has not sent all entries that there were when it began
+	CatchingUp bool // the sender has not yet sent all entries that existed when it began
 	logical.Status
 }
 
 // TemporarySlot is a replication slot that ends with its session.
 type TemporarySlot struct {
 	Name, Plugin string
-	Stream       replication.StreamID // 0 until it is bound
+	Stream       replication.StreamID // 0 until the slot is bound to a stream
 	Confirmed    replication.EntryID
 }
 

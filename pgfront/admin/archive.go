@@ -140,7 +140,8 @@ func readArchiveChange(stmt *AlterClusterStmt) (change archiveChange, err error)
 	return change, nil
 }
 
-// ParseLocation checks a location as ALTER CLUSTER does. The endpoint may be empty, and applies only to a bucket.
+// ParseLocation checks a location as ALTER CLUSTER does. The endpoint may be empty. It applies only if the location is
+// a bucket.
 func ParseLocation(address, endpoint string) (at state.Location, err error) {
 	stmt := new(AlterClusterStmt)
 	at.URL, err = locationOption(stmt, sql.Option{Name: "archive", Value: address})

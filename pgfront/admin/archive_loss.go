@@ -56,12 +56,13 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 	return nil
 }
 
-// NoticeArchivedDeleted tells the client which archived entries a statement has deleted: the entries of d with ids
-// less than below.
+// NoticeArchivedDeleted tells the client which archived entries a statement has deleted: the entries of d whose ids are
+// less than the parameter below.
 func NoticeArchivedDeleted(s Session, d state.Desc, below replication.EntryID) {
 	x := d.Extent()
 	last := min(x.Last.ID, below-1)
-	// A restore can skip the lost ranges in the stream's record, which a drop keeps and a trim removes.
+	// A restore can skip the lost ranges that the stream's record lists. A drop keeps those ranges, and a trim removes
+	// them.
 	var holes state.LostRanges
 	if _, trimmed := s.Cluster().Catalog.Snapshot().StreamByID(d.ID); trimmed {
 		holes = d.Lost()

@@ -51,7 +51,8 @@ func unnotedMove(code string, cause *archive.NoteError) *pgerror.Error {
 			strings.TrimSuffix(cause.Err.Error(), "."))
 }
 
-// errUnnoted refuses a move of the archive that could not be recorded at the old location. to is zero for a RESET.
+// errUnnoted refuses a move of the archive that could not be recorded at the old location. The parameter to is zero for
+// a RESET.
 func errUnnoted(cause *archive.NoteError, to state.Location) error {
 	hint := "Let the nodes write there, and repeat the statement. If you cannot, "
 	if to.URL == "" {

@@ -11,7 +11,7 @@ import (
 
 func isCatalogReplicas(opt sql.Option) bool { return opt.Name == "catalog_replicas" }
 
-// sizeCatalog runs ALTER CLUSTER … SET (catalog_replicas = …), and RESET of that option.
+// sizeCatalog runs ALTER CLUSTER … SET (catalog_replicas = …), and also resets that option.
 func sizeCatalog(ctx context.Context, s Session, stmt *AlterClusterStmt) error {
 	replicas, err := readCatalogReplicas(stmt)
 	if err != nil {

@@ -18,7 +18,7 @@ func readChecks(s Session, req *state.CreateRequest, defs []sql.CheckDef) error 
 			return err
 		}
 		req.Schema.Checks = append(req.Schema.Checks, check)
-		// Check after each one, so that a statement with too many checks fails early.
+		// Validate the schema after adding each check, so that a statement with too many checks fails early.
 		if err := req.Schema.Check(); err != nil {
 			return explainColumns("", engine.Named(err, req.Name))
 		}

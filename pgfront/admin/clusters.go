@@ -53,8 +53,8 @@ func CreateCluster(ctx context.Context, s Session, stmt *CreateClusterStmt) erro
 	return clusterError(stmt.Cluster, err)
 }
 
-// AlterClusterStmt is ALTER CLUSTER [IF EXISTS] c followed by SetOptions, ResetOptions or RenameStream. SET and
-// RESET without a name are about this cluster.
+// AlterClusterStmt is ALTER CLUSTER [IF EXISTS] c followed by SetOptions, ResetOptions or RenameStream. A SET or RESET
+// without a cluster name applies to this cluster.
 type AlterClusterStmt struct {
 	sql.Source
 	Cluster  string
@@ -83,7 +83,7 @@ func (stmt *AlterClusterStmt) Parse(p *sql.Parser) {
 	}
 }
 
-// options returns those of SET or RESET.
+// options returns the options of a SET or RESET.
 func (stmt *AlterClusterStmt) options() (options []sql.Option, sets bool) {
 	if set, ok := stmt.Action.(sql.SetOptions); ok {
 		return set.Options, true

@@ -108,7 +108,8 @@ func readConstantDefault(ctx context.Context, s Session, c *state.Column, node *
 	return err
 }
 
-// defaultText prints a default as pg_get_expr does. literal is nil if the default was not written as one.
+// defaultText prints a default as pg_get_expr does. The parameter literal is nil if the default was not written as a
+// literal.
 func defaultText(t datum.OID, text string, literal *pg_query.A_Const) string {
 	switch {
 	case t == datum.BoolOID:
@@ -175,7 +176,7 @@ func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef, isEm
 	return columns, err
 }
 
-// isVolatileDefault reports whether a default may have another value for each row of a statement, as random() has.
+// isVolatileDefault reports whether a default may have a different value for each row of a statement, as random() does.
 func isVolatileDefault(s Session, c state.Column, node *pg_query.Node) bool {
 	planned, err := s.Planner().Default(node, query.Target{Name: c.Name, Type: datum.OID(c.Type), Typmod: c.Typmod})
 	return err != nil || planned.IsVolatile()
@@ -247,7 +248,8 @@ func noticeColumnExists(stream, column string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" of relation \"%s\" already exists, skipping", column, stream)
 }
 
-// skippedColumn returns the index of the IF NOT EXISTS column that err reports as existing, or -1.
+// skippedColumn returns the index of the column that err reports as already existing, if that column has IF NOT EXISTS.
+// Otherwise it returns -1.
 func skippedColumn(defs []sql.ColumnDef, err error) int {
 	if refused, ok := errors.AsType[*state.ColumnError](err); ok && refused.Problem == state.ColumnExists {
 		for i, def := range slices.Backward(defs) {

@@ -22,7 +22,7 @@ import (
 func redefineColumns(ctx context.Context, s Session, name string, actions []sql.ColumnAction) error {
 	a := columnActions{session: s, stream: name, actions: actions}
 	if draft := s.Draft(); draft != nil {
-		return a.addTo(ctx, draft, func(*rowTest) error { return nil }) // its commit tests the rows again
+		return a.addTo(ctx, draft, func(*rowTest) error { return nil }) // the transaction's commit tests the rows again
 	}
 	e, _, err := a.apply(ctx, s.Statements(), func(wanted commit.Rules) error {
 		if !wanted.IsEmpty() {
@@ -66,8 +66,8 @@ func (a columnActions) apply(ctx context.Context, st *catalog.Statements, accept
 	return e, changed, judgeUnheard(explainColumns(a.stream, err))
 }
 
-// addTo applies the actions to a draft, and checks the existing rows against the new constraints. If they pass, it
-// calls the function then, which may continue the check with later rows.
+// addTo applies the actions to a draft, and checks the existing rows against the new constraints. If the rows pass,
+// addTo calls the callback in its last argument, which may continue the check with later rows.
 func (a columnActions) addTo(ctx context.Context, draft *commit.Draft, then func(*rowTest) error) error {
 	t := &rowTest{session: a.session}
 	defer t.close()
@@ -120,7 +120,7 @@ type columnsEdit struct {
 	canValidate bool // the statement checks the existing rows against the constraints that it validates
 
 	skipped  []string           // the columns of ADD IF NOT EXISTS that exist
-	lostKeys []state.FurtherKey // the valid keys that it drops without CASCADE
+	lostKeys []state.FurtherKey // the valid keys that the statement drops without CASCADE
 
 	notices []*pgerror.Error // for the client, once the change is made
 }
@@ -132,7 +132,7 @@ const hintCopyRows = "Stop the writers of the old one. Then pipe COPY (SELECT â€
 
 const hintOtherColumn = "Add another column, and drop this one."
 
-// applyAll changes schema.
+// applyAll applies all actions to the schema.
 func (e *columnsEdit) applyAll(ctx context.Context, schema *state.Schema, actions []sql.ColumnAction) error {
 	actions = slices.Clone(actions)
 	slices.SortStableFunc(actions, func(a, b sql.ColumnAction) int { return a.Pass() - b.Pass() })
@@ -251,7 +251,7 @@ func (e *columnsEdit) drop(i int) error {
 	}
 	e.dropKeysOn(i)
 	c.Drop()
-	for n, check := range e.schema.Checks { // as in PostgreSQL, they go with the column
+	for n, check := range e.schema.Checks { // as in PostgreSQL, the checks on a column are dropped with it
 		e.schema.Checks[n].Dropped = check.Dropped || !check.Fits(e.schema)
 	}
 	e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion,

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Comment runs COMMENT ON. Programs state their comments again at each start, so a statement that changes nothing makes no
-// entry in the catalog, and works in a region that is cut off: see restated.go.
+// Comment runs COMMENT ON. Programs repeat their comments at each start. So a statement that changes nothing writes no
+// catalog entry, and succeeds even in a region that is cut off: see restated.go.
 func Comment(ctx context.Context, s Session, stmt *sql.Comment) error {
 	name, err := s.StreamName(stmt, stmt.Relation)
 	if err != nil {
@@ -58,7 +58,7 @@ type commentPlace struct {
 	inSchema func(*state.Schema) (*string, error)
 }
 
-// findComment looks the object of a statement up in the session's catalog, and checks that the role owns it.
+// findComment looks up the statement's object in the session's catalog, and checks that the role owns the object.
 func findComment(s Session, stmt *sql.Comment, name string) (commentPlace, error) {
 	r := findRelation(s, name)
 	c := commentPlace{stream: r.stream}

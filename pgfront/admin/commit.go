@@ -29,7 +29,7 @@ type Committed struct {
 func Commit(ctx context.Context, s Session, rows commit.Rows) (Committed, error) {
 	return commitDraft(ctx, s, s.Draft(), rows, func(ctx context.Context, d state.Desc, wanted commit.Rules) error {
 		t := rowTest{session: s, wanted: wanted}
-		defer t.close() // before the next table needs the memory
+		defer t.close() // free the test's memory before the next table needs it
 		return t.run(ctx, d)
 	})
 }

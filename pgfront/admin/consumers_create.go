@@ -20,7 +20,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// CreateConsumer runs CREATE [OR ALTER] CONSUMER. from is the value of its FROM.
+// CreateConsumer runs CREATE [OR ALTER] CONSUMER. The parameter from is the value of the FROM clause.
 func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, from replication.EntryID) error {
 	stmt = new(*stmt)
 	stmt.Options = fitToTestNode(s, stmt, stmt.Options)
@@ -65,8 +65,8 @@ func readConsumerRequest(
 	return req, nil
 }
 
-// withPresentNames replaces old column names in WHERE and due with the current ones. An existing consumer follows its
-// columns through a RENAME, so the statement that created it must keep working unchanged.
+// withPresentNames replaces old column names in the WHERE clause and the option due with the current ones. An existing
+// consumer follows its columns through a RENAME, so the statement that created it must keep working unchanged.
 func withPresentNames(stmt sql.CreateConsumer, snapshot *state.Snapshot, stream state.Desc) *sql.CreateConsumer {
 	present := func(name string) string {
 		if i := snapshot.ColumnKnownAs(stream, name); i >= 0 && !stream.Schema.Columns[i].Dropped {
@@ -109,7 +109,8 @@ func consumerCreation(ctx context.Context, s Session, stmt *sql.CreateConsumer, 
 // checkSameConsumer returns an error unless the existing consumer d delivers the entries that a statement asks for.
 func checkSameConsumer(s Session, stated state.CreateRequest, d, stream state.Desc) error {
 	switch workers := stated.Consumer.Workers; {
-	case d.Consumer.Stream != stream.ID: // the caller would read one stream, and acknowledge for the other
+	// Otherwise the caller would read one stream, and acknowledge entries of the other.
+	case d.Consumer.Stream != stream.ID:
 		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but not on stream \"%s\"",
 			d.Name, stream.Name).WithHint("Consumers of all streams share one namespace. Choose another name.")
 	case workers != nil && !d.HasWorkers():

@@ -22,7 +22,8 @@ func ExplainCreateStream(ctx context.Context, s Session, stmt *sql.CreateStream)
 	return c.explain(ctx, "Stream")
 }
 
-// ExplainCreateConsumer says what CREATE OR ALTER CONSUMER would do. It does not evaluate an entry after FROM.
+// ExplainCreateConsumer says what CREATE OR ALTER CONSUMER would do. It does not evaluate the expression of the FROM
+// clause.
 func ExplainCreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer) (*query.ExplainNode, error) {
 	if !stmt.OrAlter {
 		return nil, errExplainCreate(stmt)

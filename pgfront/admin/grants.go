@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// GRANT and REVOKE on objects, and what else changes who may do what with them.
+// This file has GRANT and REVOKE on objects, and the other statements that change the privileges on objects.
 
 var grantKinds = map[sql.GrantTarget]rights.Kind{
 	sql.GrantStreams: rights.Streams, sql.GrantSequences: rights.Sequences, sql.GrantFunctions: rights.Functions,
@@ -59,7 +59,8 @@ func Grant(ctx context.Context, s Session, stmt *sql.Grant) error {
 	})
 }
 
-// hasVerifiers reports whether a name means one of the catalogs on which a pooler's role usually gets a grant.
+// hasVerifiers reports whether a name refers to one of the system catalogs with password verifiers, on which a pooler's
+// role usually gets a grant.
 func hasVerifiers(n sql.Name) bool {
 	return (n.Schema == "" || n.Schema == "pg_catalog") && (n.Name == "pg_shadow" || n.Name == "pg_authid")
 }
@@ -80,7 +81,7 @@ func readGrant(e *rights.Edit, stmt *sql.Grant) (rights.Grant, error) {
 	return g, nil
 }
 
-// checkSchemas returns an error unless all schemas are public: rights on the others cannot change.
+// checkSchemas returns an error unless each name is the schema public. The rights on other schemas cannot change.
 func checkSchemas(names []string) error {
 	for _, name := range names {
 		switch {
@@ -178,7 +179,7 @@ func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 		}
 		return leaders.clear(ctx, withConsumers(known, streams))
 	})
-	for _, stream := range slices.Backward(streams) { // the consumers first
+	for _, stream := range slices.Backward(streams) { // drop the consumers first
 		if err != nil {
 			break
 		}

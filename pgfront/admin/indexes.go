@@ -68,7 +68,8 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 	}
 }
 
-// skipIf returns err. If skips is set, as for IF EXISTS and IF NOT EXISTS, it sends err as a notice instead.
+// skipIf returns err. If the parameter skips is true, as it is for IF EXISTS and IF NOT EXISTS, skipIf sends err as a
+// notice instead.
 func skipIf(s Session, skips bool, err *pgerror.Error) error {
 	if !skips {
 		return err

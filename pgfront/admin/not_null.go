@@ -18,7 +18,7 @@ import (
 
 func notNullName(column int) string { return fmt.Sprintf("walle_not_null_%d", column+1) }
 
-// maybeNotNullOf returns the index of the column whose NOT NULL a check stands for.
+// maybeNotNullOf returns the index of a column, if c is the temporary check that stands for the column's NOT NULL.
 func maybeNotNullOf(c state.Check) (column int, ok bool) {
 	column, ok = c.NotNullColumn()
 	return column, ok && c.Name == notNullName(column)

@@ -21,7 +21,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// flagOption reads a boolean. The name alone means true, as for a table's options in PostgreSQL.
+// flagOption reads a boolean. An option without a value means true, as for a table's options in PostgreSQL.
 func flagOption(stmt sql.Statement, opt sql.Option) (bool, error) {
 	on, ok := settings.ParseBool(cmp.Or(opt.Value, "true"))
 	if !ok {
@@ -156,7 +156,7 @@ func CheckLease(lease, maxLease time.Duration) error {
 		WithHint("Use a shorter lease, or have the stream's owner raise max_lease.")
 }
 
-// memberNames reads '{n1,n2}', and n1,n2 too.
+// memberNames parses a list of node names, with or without braces: '{n1,n2}' or 'n1,n2'.
 func memberNames(text string) ([]string, error) {
 	if !strings.HasPrefix(text, "{") {
 		text = "{" + text + "}"

@@ -16,9 +16,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// restoreQueue runs CREATE CONSUMER with the option queue, which carries a saved queue state. The consumer stays
-// paused until that state is loaded, or workers would receive finished entries again. If the statement fails halfway,
-// it can be repeated.
+// restoreQueue runs CREATE CONSUMER with the option queue, which carries a saved queue state. The consumer stays paused
+// until that state is loaded, because otherwise workers would receive finished entries again. If the statement fails
+// halfway, it can be repeated.
 func restoreQueue(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) error {
 	saved, err := readSaved(stmt, req.Workers)
 	if err != nil {
@@ -38,7 +38,7 @@ func restoreQueue(ctx context.Context, s Session, stmt *sql.CreateConsumer, req 
 	if err != nil || !resume {
 		return err
 	}
-	if !created && !loaded { // an operator may have paused it since
+	if !created && !loaded { // an operator may have paused the consumer since it was loaded
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "consumer \"%s\" has its state already, and stays paused", d.Name).
 			WithHint("To go on, use ALTER CONSUMER %s RESUME.", quote.Name(d.Name)))
 		return nil

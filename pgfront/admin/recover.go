@@ -149,7 +149,8 @@ func planRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []st
 			Hint:    fmt.Sprintf("Name all that are left: RECOVER FROM %s.", strings.Join(all, ", ")),
 		}
 	}
-	if d.Recovering.Stale() { // its members may be others by now, and any remaining node may have its newest entries
+	// The stream's members may have changed since, and any remaining node may have its newest entries.
+	if d.Recovering.Stale() {
 		return r, &pgerror.Error{
 			Code:    pgerrcode.ObjectNotInPrerequisiteState,
 			Message: fmt.Sprintf("%s \"%s\" is being recovered already", cluster.Noun(d), d.Name),
@@ -157,7 +158,7 @@ func planRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []st
 			Hint:    state.HintRecovering,
 		}
 	}
-	for _, n := range snapshot.Sources(d).Former { // its copy may have more than a new member has
+	for _, n := range snapshot.Sources(d).Former { // a former member's copy may have more entries than a new member has
 		if _, survives := r.survivors[n]; survives {
 			continue
 		}
@@ -195,8 +196,8 @@ func (r recovery) longerVoid(d state.Desc, kept catalog.SetAside) (nodes []repli
 }
 
 // usableCopies finds the copies of a stream that are not current replicas, but can still serve for a recovery. Former
-// members have such copies, whether or not they have set them aside yet. It asks for replicas before it asks for
-// copies that are set aside, so it cannot miss one that is set aside in between.
+// members have such copies, whether or not they have set them aside yet. usableCopies asks for replicas first and for
+// set-aside copies second, so it cannot miss a copy that is set aside between the two requests.
 func usableCopies(
 	ctx context.Context, v *cluster.View, snapshot *state.Snapshot, d state.Desc,
 ) (map[replication.NodeID]replication.Status, catalog.SetAside) {
@@ -221,7 +222,7 @@ func usableCopies(
 // entries. So copiesLeft also asks disconnected nodes, which may be back in a moment, and waits for connected nodes
 // that are slow to answer.
 func copiesLeft(ctx context.Context, v *cluster.View, d state.Desc) cluster.Copies {
-	const tries = 5 // of a second each
+	const tries = 5 // each try takes up to a second
 	nodes := d.Config.Nodes()
 	for try := 1; ; try++ {
 		c := v.CopiesOn(ctx, d, nodes)

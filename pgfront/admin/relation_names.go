@@ -16,7 +16,7 @@ type relationKind uint8
 const (
 	noRelation relationKind = iota
 	streamRelation
-	createdIndex // of CREATE INDEX, or of a further key
+	createdIndex // the index of a CREATE INDEX, or of a further key
 	builtInIndex // on entry_id or on the stream's key
 	sequenceRelation
 )
@@ -25,7 +25,7 @@ const (
 type namedRelation struct {
 	name   string
 	kind   relationKind
-	stream state.Desc // to which it belongs
+	stream state.Desc // the stream to which the relation belongs
 }
 
 // findRelation looks a name up in the session's catalog. The role may have no right to see the result.
@@ -55,14 +55,15 @@ func (r namedRelation) furtherKey() (state.FurtherKey, bool) {
 	return r.stream.Schema.FurtherKey(listed.Number), true
 }
 
-// isRelation reports whether a stream, an index or a sequence has a name.
+// isRelation reports whether a stream, an index or a sequence has the given name.
 func isRelation(s Session, name string) bool { return findRelation(s, name).kind != noRelation }
 
 // checkNotIndexName refuses to give a stream the name of an index.
 func checkNotIndexName(ctx context.Context, s Session, name string) error {
 	isTaken := func(now *state.Snapshot) bool {
 		_, isIndex := now.StreamOfIndex(name)
-		_, isStream := now.Stream(name) // after a restore it may be both, and IF NOT EXISTS must still pass
+		// After a restore, a name may mean both a stream and an index, and IF NOT EXISTS must still pass.
+		_, isStream := now.Stream(name)
 		return isIndex && !isStream
 	}
 	if !isTaken(s.Snapshot()) {
@@ -104,7 +105,7 @@ func freeName(s Session, table, name string) string {
 	return state.FreeName(name, func(name string) bool { return belongsToOther(s, table, name) })
 }
 
-// checkSequenceName returns an error if the counter of a new table would have the name of another.
+// checkSequenceName returns an error if the counter of a new table would have the name of another relation.
 func checkSequenceName(s Session, req state.CreateRequest) error {
 	name := req.Schema.SequenceName(req.Name)
 	for _, d := range s.Snapshot().WithSequence(name) {

@@ -27,7 +27,7 @@ func renameStream(ctx context.Context, s Session, name string, action sql.Rename
 	})
 }
 
-// rename gives another name to the stream or the consumer of a request. permitted checks the role's right to that.
+// rename renames the stream or the consumer that req names. The callback permitted checks that the role may do so.
 func rename(ctx context.Context, s Session, req catalog.AlterRequest, action sql.RenameStream, permitted catalog.Guard) error {
 	name := state.Ref{Name: req.Name, Consumer: req.Consumer}
 	leaders := newEviction(s, action.Force)

@@ -34,7 +34,7 @@ func RenameRelation(ctx context.Context, s Session, stmt *sql.RenameRelation) er
 	}
 }
 
-// renameTable carries out ALTER TABLE … RENAME TO. As in PostgreSQL, that statement can also rename an index or a
+// renameTable carries out ALTER TABLE … RENAME TO. As in PostgreSQL, the same statement can also rename an index or a
 // sequence.
 func renameTable(ctx context.Context, s Session, name string, action sql.RenameStream) error {
 	if _, isKnown := s.Snapshot().Stream(name); !isKnown {
@@ -48,7 +48,7 @@ func renameTable(ctx context.Context, s Session, name string, action sql.RenameS
 	return renameStream(ctx, s, name, action, true)
 }
 
-// renamePart renames an index or a sequence. The session's catalog is fresh.
+// renamePart renames an index or a sequence. The session's catalog must already be up to date.
 func renamePart(ctx context.Context, s Session, r namedRelation, to string) error {
 	d := r.stream
 	if err := s.MustOwn(d); err != nil {

@@ -82,9 +82,9 @@ func restatesIndex(s Session, stmt *sql.CreateIndex) bool {
 // statedRights is a statement about owners or grants.
 type statedRights struct {
 	roles []sql.Role // the roles that the statement names
-	takes bool       // as for changeRights
-	// revokes is set for a REVOKE that walle schema never prints. Such a statement must not appear to succeed while a
-	// grant may still exist.
+	takes bool       // see the parameter takes of changeRights
+	// revokes is true for a kind of REVOKE that walle schema never prints. Such a statement must not appear to succeed
+	// while a grant may still exist.
 	revokes bool
 }
 
@@ -120,7 +120,8 @@ func statedGrant(s Session, stmt *sql.Grant) statedRights {
 	return statedRights{roles: stmt.To, takes: stmt.Revoke, revokes: stmt.Revoke && !revokesInitialRight(s, stmt)}
 }
 
-// revokesInitialRight reports whether a REVOKE is from the owner of one object, or from PUBLIC on the schema or the database.
+// revokesInitialRight reports whether a REVOKE takes a right either from the owner of a single object, or from PUBLIC
+// on the schema or the database.
 func revokesInitialRight(s Session, stmt *sql.Grant) bool {
 	snapshot := s.Cluster().Catalog.Snapshot()
 	known := snapshot.Rights()

@@ -42,7 +42,7 @@ const expiryTimeout = time.Second
 type expiry struct {
 	entries, of replication.EntryID
 	held        bool   // the entries exceed the age limit, which waits for consumers with a hold
-	archived    string // a sentence about the archived ones
+	archived    string // a sentence about the archived entries
 	uncounted   bool   // the size limit could not be checked, or the stream could not be read
 }
 

@@ -19,7 +19,7 @@ import (
 
 const detailHoldsState = "Its entries look like those of Replicate or walle postgres, which trim their streams themselves."
 
-// checkKeepsState refuses a new limit on a stream that looks like a service's.
+// checkKeepsState refuses a new limit on a stream that seems to hold a service's state.
 func checkKeepsState(ctx context.Context, s Session, name string, limits state.Retention) error {
 	if !hasLimit(limits) {
 		return nil
@@ -39,9 +39,9 @@ func checkKeepsState(ctx context.Context, s Session, name string, limits state.R
 		WithHint("For walle postgres, use --keep. If another program writes the stream, use ALTER STREAM … SET (…) FORCE.")
 }
 
-// checkTrimKeepsState refuses a trim of the entries below end, if the stream looks like a service's and has no
-// writer. While there is a writer, the trim may be the leader's own, because a leader trims from a different session
-// than it claims in. A running leader also replaces a snapshot that was trimmed.
+// checkTrimKeepsState refuses to trim the entries below end if the stream seems to hold a service's state and has no
+// writer. While there is a writer, the trim may come from the leader itself, because a leader uses one session for its
+// claim and another for its trims. A running leader also replaces a snapshot that was trimmed.
 func checkTrimKeepsState(ctx context.Context, s Session, d state.Desc, end replication.EntryID) error {
 	if s.Service() != "" || !health.MayHoldState(&d) {
 		return nil
@@ -60,7 +60,7 @@ func checkTrimKeepsState(ctx context.Context, s Session, d state.Desc, end repli
 		WithHint(hintFreeSpace + " If another program writes the stream, add FORCE to the statement.")
 }
 
-// firstOfState returns the first entry of a stream, and whether its last entries look like a service's.
+// firstOfState returns the first entry of a stream, and whether its last entries look like a service's state.
 func firstOfState(ctx context.Context, e *engine.Engine, d state.Desc) (first replication.EntryID, holds bool) {
 	b, err := e.Bounds(ctx, d.ID, d.Config)
 	return b.First, err == nil && b.First <= b.Commit &&

@@ -20,8 +20,8 @@ import (
 // This file has the statements about roles. Package catalog/rights implements their effects and their permission
 // checks.
 
-// changeRights applies edit to the roles and rights. takes means that the change removes rights, in which case the
-// client is warned of nodes that have not learned of it yet.
+// changeRights applies edit to the roles and rights. The parameter takes is true if the change removes rights. In that
+// case the client is warned about nodes that have not learned of the change yet.
 func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.Edit) error) error {
 	var notices []*rights.Error
 	var scope rights.Scope

@@ -17,7 +17,7 @@ import (
 	"github.com/walle-log/walle/query/rowcodec"
 )
 
-// The option due and the clause WHERE select when and whether a consumer delivers an entry.
+// A consumer's option "due" selects when the consumer delivers an entry, and its WHERE clause selects whether it does.
 
 // filterMax limits the bytes of a filter's constants.
 const filterMax = 64 << 10
@@ -25,7 +25,7 @@ const filterMax = 64 << 10
 var errDueUnheld = pgerror.Newf(pgerrcode.InvalidParameterValue, "a consumer with the option \"due\" needs hold = true").
 	WithDetail("Retention would trim entries before they are due.")
 
-// declaredColumn returns a column of a stream, and its position from 1.
+// declaredColumn returns a column of a stream, and the column's position, counted from 1.
 func declaredColumn(stream state.Desc, name string, location int32) (*state.Column, int, error) {
 	i := stream.Schema.Index(name)
 	if i < 0 {

@@ -26,8 +26,8 @@ func serviceOption(stmt sql.Statement, opt sql.Option) (string, error) {
 	return opt.Value, nil
 }
 
-// CheckClaimant returns an error if the stream belongs to a service that the session is not part of. Some programs
-// stop permanently on that error, so it is first confirmed with a fresh catalog, if one is available.
+// CheckClaimant returns an error if the stream belongs to a service that the session is not part of. Some programs stop
+// permanently on that error, so the error is first confirmed with a fresh catalog, if one is available.
 func CheckClaimant(ctx context.Context, s Session, d state.Desc) error {
 	if d.Admits(s.Service()) {
 		return nil

@@ -20,7 +20,8 @@ type Session interface {
 	commit.Session
 
 	Cluster() *cluster.View
-	// Draft takes the statement's changes until its transaction commits. It is nil if they take effect at once.
+	// Draft takes the statement's changes until its transaction commits. It returns nil if the changes take effect at
+	// once.
 	Draft() *commit.Draft
 	// Statements makes changes in the Draft, or else in the catalog.
 	Statements() *catalog.Statements
@@ -38,7 +39,7 @@ type Session interface {
 	Database() string
 	// Service is the setting by which the client says that it is part of a service, or "".
 	Service() string
-	// Role is the role in whose name the session acts, and SessionUser the one without SET ROLE.
+	// Role is the role in whose name the session acts, and SessionUser is the role that it would have without SET ROLE.
 	Role() rights.OID
 	SessionUser() rights.OID
 
@@ -46,7 +47,8 @@ type Session interface {
 	StreamName(sql.Statement, sql.Name) (string, error)
 	// NewStreamName is StreamName for a stream that the statement creates.
 	NewStreamName(sql.Statement, sql.Name) (string, error)
-	// FindStream looks a stream up in a fresh catalog. The role must see it, and have the privileges, if any.
+	// FindStream looks a stream up in a fresh catalog. The role must be allowed to see the stream, and must have any
+	// privileges that the caller asks for.
 	FindStream(ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges) (state.Desc, error)
 	// Sees reports whether the role may know of a stream or a consumer.
 	Sees(*state.Desc) bool
@@ -62,8 +64,8 @@ type Session interface {
 	Codec() *query.Codec
 	// Planner returns a new planner, for the types and expressions of a statement.
 	Planner() *query.Planner
-	// NewKeyCheck returns a new check for duplicate keys, after waiting for its memory. end frees the memory and the
-	// check's temporary file.
+	// NewKeyCheck returns a new check for duplicate keys, after waiting for its memory. The returned function frees the
+	// memory and the check's temporary file.
 	NewKeyCheck(context.Context) (_ *keycheck.Check, end func(), err error)
 	// RoleDefault checks a setting for ALTER ROLE … SET, and returns it as the catalog stores it.
 	RoleDefault(*sql.Set) (string, error)

@@ -19,10 +19,10 @@ type alteration = catalog.AlterRequest
 type streamOption struct {
 	set        func(*alteration, sql.Statement, sql.Option) error
 	reset      func(*alteration)
-	ofConsumer bool // a consumer has it too
+	ofConsumer bool // consumers have this option too
 }
 
-// streamOptions has all options but key and writers, which cannot change.
+// streamOptions has all options of a stream except "key" and "writers", which cannot change.
 var streamOptions = map[string]streamOption{
 	"lease":     option(LeaseOption, state.LeaseDefault, ofAll, func(a *alteration, v time.Duration) { a.Lease = v }),
 	"max_lease": option(maxLeaseOption, state.NoLimit, ofAll, func(a *alteration, v time.Duration) { a.MaxLease = v }),
@@ -47,7 +47,8 @@ var streamOptions = map[string]streamOption{
 
 const ofAll, ofStreams = true, false
 
-// option returns an element of streamOptions. SET passes the result of read to store, and RESET passes standard.
+// option builds an element of streamOptions. SET parses the value with the function read, and passes the result to the
+// function store. RESET passes the parameter standard to the function store.
 func option[T any](
 	read func(sql.Statement, sql.Option) (T, error), standard T, ofConsumer bool, store func(*alteration, T),
 ) streamOption {
@@ -66,7 +67,7 @@ func retriesOption(stmt sql.Statement, opt sql.Option) (state.Switch, error) {
 	return state.SwitchTo(opt.Value == "row"), nil
 }
 
-// checkRetries returns an error if a statement gives the option retries to a stream on which it has no effect.
+// checkRetries returns an error if a statement gives the option retries to a stream on which that option has no effect.
 func checkRetries(given state.Switch, schema *state.Schema) error {
 	if given == 0 || schema.HasHistories() {
 		return nil

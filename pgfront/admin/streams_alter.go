@@ -51,7 +51,8 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	return skipMissingRelation(s, stmt.IfExists, name, err)
 }
 
-// skipMissingRelation returns err. With IF EXISTS, it makes a notice of one that says that the relation does not exist.
+// skipMissingRelation returns err. But if the statement has IF EXISTS and err says that the relation does not exist,
+// skipMissingRelation sends a notice instead.
 func skipMissingRelation(s Session, ifExists bool, name string, err error) error {
 	if !ifExists || !isNoStream(err) {
 		return err
@@ -102,7 +103,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	return judgeUnheard(err)
 }
 
-// checkSetOptions returns an error if new options do not fit the others of a stream or a consumer.
+// checkSetOptions returns an error if new options conflict with the other options of a stream or a consumer.
 func checkSetOptions(d state.Desc, a alteration) error {
 	return cmp.Or(CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)), checkRetries(a.RowRetries, d.Schema),
 		checkExpiringKeys(a.ExpiringKeys, d.Schema), checkServiceRetention(d, a.Options))
@@ -121,7 +122,7 @@ func reportOptions(ctx context.Context, s Session, d state.Desc, a alteration, e
 	}
 }
 
-// noticeMove says what a statement about the members of a stream has begun.
+// noticeMove tells the client which move has begun, after a statement has changed the members of a stream.
 func noticeMove(ctx context.Context, s Session, d state.Desc, to state.Placement) {
 	if to.Replicas > 0 || to.Members != nil {
 		noticeEven(s, cluster.Noun(d), len(d.Config.Members))
@@ -136,7 +137,8 @@ func noticeMove(ctx context.Context, s Session, d state.Desc, to state.Placement
 	}
 }
 
-// noticeEven points out that an even number of replicas tolerates no more failures than one replica fewer.
+// noticeEven tells the client that an even number of replicas tolerates no more failures than the next lower odd
+// number.
 func noticeEven(s Session, of string, replicas int) {
 	if replicas%2 == 0 {
 		s.Notice("NOTICE", &pgerror.Error{

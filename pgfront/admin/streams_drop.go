@@ -49,7 +49,8 @@ func dropStream(ctx context.Context, s Session, stmt *sql.DropStream, leaders *e
 	return nil
 }
 
-// drop is catalog.Statements.Drop for a statement of a client. victims is as in commit.Removal.
+// drop is catalog.Statements.Drop for a statement of a client. The parameter victims has the same meaning as
+// commit.Removal.Victims.
 func (e *eviction) drop(ctx context.Context, req catalog.DropRequest, victims func(state.Desc) ([]state.Desc, error)) (dropped bool, err error) {
 	publish := func(guard catalog.Guard, id state.CommitID) (err error) {
 		e.session.WillDrop(req.Ref)
@@ -77,7 +78,7 @@ func lostWith(known *state.Snapshot, d state.Desc, cascade bool) ([]state.Desc, 
 	return slices.AppendSeq([]state.Desc{d}, known.ConsumersOf(d.ID)), nil
 }
 
-// dropOwned drops a stream or a consumer of DROP OWNED, unless it is gone or has another name by now.
+// dropOwned drops one stream or consumer for DROP OWNED, unless it has been dropped or renamed in the meantime.
 func (e *eviction) dropOwned(ctx context.Context, owned rights.Stream, cascade bool) error {
 	req := catalog.DropRequest{Ref: state.Ref{Name: owned.Name, Consumer: owned.Consumer}, IfExists: true, Cascade: cascade}
 	_, err := e.drop(ctx, req, func(d state.Desc) ([]state.Desc, error) {

@@ -33,7 +33,7 @@ func mustBeTable(d state.Desc, verb string) error {
 }
 
 // tablesOnly wraps a session so that it can change only tables. The check is in MustOwn, which guards the catalog
-// change itself, so it holds even if a stream takes over the name in the meantime.
+// change itself, so the check holds even if a stream takes over the name in the meantime.
 type tablesOnly struct {
 	Session
 	verb string

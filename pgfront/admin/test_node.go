@@ -15,7 +15,7 @@ import (
 // the roles, nodes and regions that the definitions name. If it was started with --for-tests, it adapts the
 // statements so that they succeed. On other nodes, the functions in this file do nothing.
 
-// fitToTestNode returns the options of a CREATE without those that the cluster is too small for.
+// fitToTestNode returns the options of a CREATE, leaving out the options that the cluster is too small to satisfy.
 func fitToTestNode(s Session, stmt sql.Statement, options []sql.Option) []sql.Option {
 	if !s.Cluster().ForTests {
 		return options

@@ -13,9 +13,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// CheckTrim returns an error if trimming the entries below end could destroy a service's state, let versions be
-// issued again, or delete entries that a consumer holds. force overrides only two of the checks: holds, and the guess
-// that a stream without the option service contains a service's state.
+// CheckTrim returns an error if trimming the entries below end could destroy a service's state, let versions be issued
+// again, or delete entries that a consumer holds. The parameter force overrides only two of the checks: the check for
+// holds, and the guess that a stream without the option service contains a service's state.
 func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replication.EntryID, force bool) error {
 	if err := checkTrimmer(s, stream); err != nil {
 		return err
@@ -39,8 +39,8 @@ func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replicatio
 	case end <= first:
 		return nil
 	case end > last+1:
-		// Refuse it here: an append could make the bound valid before the engine sees it, and the trim would go
-		// unchecked.
+		// Refuse the bound here. Otherwise an append could make the bound valid before the engine sees it, and the trim
+		// would go unchecked.
 		return state.Invalid(fmt.Sprintf("The last committed entry is %d.", last), "")
 	case keepsVersions:
 		return errVersionsReissued(pgerrcode.ObjectNotInPrerequisiteState, "a trim", stream.Name).

@@ -20,7 +20,8 @@ import (
 // nodes) can keep serving the old state, the statement has neither succeeded nor failed. Its outcome is then reported
 // as unknown.
 
-// judgeUnheard turns the error about a change that a stream's writer or readers may not know into an unknown outcome.
+// judgeUnheard turns an error into an unknown outcome if the error says that a stream's writer or readers may not know
+// of a change.
 func judgeUnheard(err error) error {
 	unheard, ok := errors.AsType[*catalog.UnheardError](err)
 	if !ok {
@@ -35,7 +36,7 @@ func errNotInForce(op, reason string) error {
 		Hint:   "Do not rely on the change until walle.nodes shows all nodes alive, or you have stopped the others."}
 }
 
-// noticeForced warns that some sessions may not know of a change yet, which the statement has accepted because of
+// noticeForced warns that some sessions may not know of a change yet. The statement has accepted that risk because of
 // FORCE.
 func noticeForced(s Session, unheard *catalog.UnheardError) {
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "some sessions may not know of the change of \"%s\" yet", quote.Line(unheard.Stream)).

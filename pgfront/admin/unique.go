@@ -28,7 +28,8 @@ func readKeys(s Session, req *state.CreateRequest, stmt *sql.CreateStream) error
 			return pgerror.At(err, key.Location)
 		}
 	}
-	if i := slices.IndexFunc(further, func(k sql.UniqueKey) bool { return k.Primary }); i > 0 { // PostgreSQL checks it first
+	// PostgreSQL checks the primary key first.
+	if i := slices.IndexFunc(further, func(k sql.UniqueKey) bool { return k.Primary }); i > 0 {
 		further = slices.Concat(further[i:i+1], further[:i], further[i+1:])
 	}
 	schema := req.Schema
@@ -175,7 +176,7 @@ func isOtherRelation(s Session, table, name string) bool {
 	return exists && !isOwn
 }
 
-// hasConstraint reports whether a check or any key of a table has a name.
+// hasConstraint reports whether a check or any key of a table has the given name.
 func hasConstraint(table string, schema *state.Schema, name string) bool {
 	_, isFurther := schema.KeyNamed(name)
 	return isFurther || schema.CheckIndex(name) >= 0 || name == schema.OwnKeyName(table)

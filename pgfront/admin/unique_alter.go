@@ -63,7 +63,7 @@ func (e *columnsEdit) addKey(a sql.ColumnAction) error {
 // migration that adds a key and then drops the old one would silently leave none.
 const equalKeysMax = 2
 
-// countEqualKeys counts the valid keys that are like a stated one, except for their names.
+// countEqualKeys counts the valid keys that equal the stated key in everything but the name.
 func (e *columnsEdit) countEqualKeys(def sql.UniqueKey) (count int) {
 	kind, _ := kindAndName(e.stream, def)
 	for _, k := range e.schema.ValidKeys() {
@@ -161,7 +161,7 @@ func mustBeNoConstraint(d state.Desc, index string) error {
 	return nil
 }
 
-// maybeDropKey returns the action that drops an index of d, if that belongs to a key.
+// maybeDropKey returns the action that drops an index of d, if that index belongs to a key.
 func maybeDropKey(d state.Desc, index string, cascade bool) (drop sql.ColumnAction, isKey bool) {
 	k, isKey := d.ListedSchema().KeyNamed(index)
 	if isKey {

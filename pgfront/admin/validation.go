@@ -81,7 +81,7 @@ func (t *rowTest) run(ctx context.Context, d state.Desc) error {
 	return t.findDuplicate(ctx, d)
 }
 
-// scan is sequencer.Service.Scan, also for a table that the transaction has created.
+// scan is like sequencer.Service.Scan, but also works for a table that the transaction has created.
 func (t *rowTest) scan(ctx context.Context, d state.Desc, after replication.EntryID, visit func(*replication.Entry) error) (last replication.EntryID, _ error) {
 	if !state.IsProvisional(d.ID) {
 		return t.session.Cluster().Sequencer.Scan(ctx, d, after, visit)
@@ -131,7 +131,7 @@ func (t *rowTest) findDuplicate(ctx context.Context, d state.Desc) error {
 	}
 	k, id := d.Schema.FurtherKey(conflict.Further), replication.EntryID(conflict.Row)
 	what := "A key"
-	_, _ = t.scan(ctx, d, id-1, func(e *replication.Entry) error { // only for the message
+	_, _ = t.scan(ctx, d, id-1, func(e *replication.Entry) error { // this scan only serves the error message
 		if e.ID == id {
 			what = rowcodec.DescribeKey(k, k.Value(e.Data, nil))
 		}

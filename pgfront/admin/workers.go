@@ -36,13 +36,13 @@ var retryOptions = map[string]streamOption{
 	"paused":        option(flagOption, false, ofAll, func(a *alteration, v bool) { a.Flow.Paused = state.SwitchTo(v) }),
 }
 
-// isWorkerOption reports whether an option makes, or needs, a consumer with workers.
+// isWorkerOption reports whether an option either gives a consumer workers, or applies only to a consumer with workers.
 func isWorkerOption(opt sql.Option) bool {
 	_, retries := retryOptions[opt.Name]
 	return retries || slices.Contains([]string{"readers", "ordered", "due", "queue", "queue_tail"}, opt.Name)
 }
 
-// readWorkers reads those options of CREATE CONSUMER. It returns nil for a consumer with one reader.
+// readWorkers reads the options of CREATE CONSUMER that concern workers. It returns nil for a consumer with one reader.
 func readWorkers(stmt *sql.CreateConsumer, stream state.Desc) (w *state.Workers, err error) {
 	_, keyed := stream.Schema.KeyIndex()
 	if slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == "readers" && o.Value == "any" }) {
@@ -78,7 +78,7 @@ func readWorkers(stmt *sql.CreateConsumer, stream state.Desc) (w *state.Workers,
 	return w, nil
 }
 
-// noticeRetries tells the client after how long a new consumer gives up on an entry, if every attempt fails
+// noticeRetries tells the client how long a new consumer takes to give up on an entry if every attempt fails
 // immediately.
 func noticeRetries(s Session, d state.Desc) {
 	r, seconds := d.Consumer.Workers.Retries, 0.0

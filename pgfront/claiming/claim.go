@@ -43,7 +43,7 @@ type Exit int32
 // The exits.
 const (
 	Kept     Exit = iota // the claim is still in its session, although it may be lost
-	Removed              // it was lost, or a pool has reset the session
+	Removed              // the claim was lost, or a pool has reset the session
 	Replaced             // the session has claimed the stream again, and has left the lease running
 	Released             // the session has given the lease back, or tried to
 )
@@ -60,7 +60,7 @@ func (c *Claim) rename(now state.Desc) { c.desc.Store(&now) }
 // explains why.
 func (c *Claim) IsCounted() bool { return c.counted.Load() }
 
-// Count makes IsCounted true. Call it before answering a RENEW.
+// Count records that the program relies on the lease, so that IsCounted returns true. Call it before answering a RENEW.
 func (c *Claim) Count() { c.counted.Store(true) }
 
 // Verdict returns the verdict that the calls of Note and NoteSuccess have produced.
@@ -99,7 +99,7 @@ func (c *Claim) NoteSuccess() {
 	}
 }
 
-// Cap ends all renewals of a lease that has become longer than allowed. The client can still release it.
+// Cap ends all renewals of a lease that has become longer than allowed. The client can still release the lease.
 func (c *Claim) Cap(why error) {
 	c.capped.Store(&why)
 	c.Quieten()
@@ -136,8 +136,8 @@ func (c *Claim) release(ctx context.Context) error {
 	return err
 }
 
-// drop ends the claim without releasing its lease, and waits until the claim has ended. Without the wait, the
-// session's next claim would fence this one, and the client would be told of a loss.
+// drop ends the claim without releasing its lease, and waits until the claim has ended. Without the wait, the session's
+// next claim would fence c, and the client would be told of a loss.
 func (c *Claim) drop(ctx context.Context) error {
 	c.Drop()
 	select {

@@ -36,9 +36,9 @@ func (s *Set[C]) Release(ctx context.Context, desc state.Desc) error {
 // may come from different programs, and the appends of both would be accepted.
 var ErrInUse = errors.New("the session already holds the stream")
 
-// MakeWay ends the session's current claim of a stream, before the session claims the stream again. If the new claim
-// is a later attempt with the same token, it need not wait for the old lease, so that lease is kept to hold off
-// rivals. Any other CLAIM needs FORCE to replace a claim that is in use.
+// MakeWay ends the session's current claim of a stream, before the session claims the stream again. If the new claim is
+// a later attempt with the same token, the new claim need not wait for the old lease. The old lease is then kept, to
+// hold off rivals. Any other CLAIM needs FORCE to replace a claim that is in use.
 func (s *Set[C]) MakeWay(ctx context.Context, desc state.Desc, mode engine.Mode, next replication.Attempt) error {
 	held, ok := s.byStream[desc.ID]
 	if !ok {

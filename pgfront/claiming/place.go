@@ -16,7 +16,7 @@ type keptPlace struct {
 	until  time.Time
 }
 
-// take returns the place for the next claim of a stream, and forgets it.
+// take returns the place for the next claim of a stream, and clears k.
 func (k *keptPlace) take(stream replication.StreamID) *engine.Place {
 	kept := *k
 	*k = keptPlace{}

@@ -17,20 +17,20 @@ import (
 // renew by token from another session when slow disks block their own.
 type sharedLeases struct {
 	mu sync.Mutex // guards what follows
-	// renewed is when each claim's own RENEW was last answered. For half a lease after that, the RENEWs of other
-	// claims renew this claim too. The limit ensures that the lease of an abandoned claim still expires.
+	// renewed holds the time at which each claim's own RENEW was last answered. For half a lease after that, the RENEWs
+	// of other claims renew this claim too. The limit ensures that the lease of an abandoned claim still expires.
 	renewed map[*Claim]time.Time
 	round   renewalRound
 }
 
-// renewalRound is the last time that the members were asked for the leases.
+// renewalRound describes the most recent request to the members to renew the leases.
 type renewalRound struct{ began, ended time.Time }
 
 // SharesSession reports whether the claim was made with Options.SharesSession.
 func (c *Claim) SharesSession() bool { return c.sharing != nil }
 
-// Renew returns when the lease of c is fresh. Other claims of a shared session are renewed along with it, unless they are
-// capped, or check returns an error for them. check may be nil.
+// Renew returns once the lease of c is fresh. The other claims of a shared session are renewed along with c, except for
+// claims that are capped and claims for which the function check returns an error. That function may be nil.
 func (c *Claim) Renew(ctx context.Context, check func(*Claim) error) error {
 	if c.sharing == nil {
 		return c.Claim.Renew(ctx)
@@ -69,7 +69,7 @@ func (s *sharedLeases) dueWith(c *Claim) (others []*Claim, due bool) {
 // isFreshLocked reports whether a renewal would extend c's lease only slightly. A lease from a round that has just
 // ended also counts as fresh, however long the round took, because c's RENEW was queued behind that round.
 func (s *sharedLeases) isFreshLocked(c *Claim, last renewalRound) bool {
-	age, little := c.Lease()/4*3-c.Valid(), c.Lease()/16 // a writer relies on three quarters
+	age, little := c.Lease()/4*3-c.Valid(), c.Lease()/16 // a writer relies on three quarters of its lease
 	fromRound := c.Valid() > 0 && age <= time.Since(last.began) && s.renewed[c].Before(last.ended)
 	return age < little || (fromRound && time.Since(last.ended) < little)
 }

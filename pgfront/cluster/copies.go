@@ -13,11 +13,11 @@ import (
 type Copies struct {
 	Reports map[replication.NodeID]replication.Report
 	first   replication.EntryID // the lowest entry that the replicas keep
-	commit  replication.EntryID // the last one that a replica knows to be committed
+	commit  replication.EntryID // the last entry that some replica knows to be committed
 }
 
-// CopiesOf asks a stream's replicas what they hold. It asks only on connected nodes for which asked returns true, so
-// it does not wait for nodes that are down.
+// CopiesOf asks a stream's replicas what they hold. It asks only the connected nodes that the given function selects,
+// so it does not wait for nodes that are down.
 func (v *View) CopiesOf(ctx context.Context, d state.Desc, asked func(replication.NodeID) bool) Copies {
 	var nodes []replication.NodeID
 	for _, n := range d.Config.Nodes() {
@@ -49,7 +49,8 @@ func (c Copies) Answers(n replication.NodeID) bool {
 	return ok
 }
 
-// Missing returns how many entries a replica has to fetch: all, if it does not exist yet.
+// Missing returns how many entries the replica on a node has to fetch. If the replica does not exist yet, that is all
+// entries.
 func (c Copies) Missing(n replication.NodeID) uint64 {
 	r := c.Reports[n].Status
 	if r.Flush >= c.commit {

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// RestartDetail returns a sentence saying that some members have restarted, and so must wait out the last lease
-// again. It returns "" if none has to.
+// RestartDetail returns a sentence saying that some members have restarted, and so must wait out the last lease again.
+// It returns "" if no member has to wait.
 func (v *View) RestartDetail(ctx context.Context, id replication.StreamID, members ...replication.NodeID) string {
 	connected := slices.DeleteFunc(slices.Clone(members), func(n replication.NodeID) bool { return !v.Alive(n) })
 	nodes, left := v.Engine.Status.RestartWaits(ctx, id, connected)

@@ -46,7 +46,7 @@ type View struct {
 	Quotas    *quota.Keeper
 	Purger    *purge.Purger
 	Node      string // this node's name
-	Database  string // the cluster's name to clients
+	Database  string // the name by which clients know the cluster
 	ForTests  bool   // the node accepts definitions that name roles and nodes which it lacks
 	// WithoutCertificates means that the node has no TLS, so clients can authenticate only with a password.
 	WithoutCertificates bool
@@ -89,7 +89,7 @@ func NodeNames(snapshot *state.Snapshot, nodes []replication.NodeID) (names []st
 // askedAtOnce is how many streams' members are asked at the same time.
 const askedAtOnce = 32
 
-// InParallel calls do for 0..n-1, and stops early when ctx ends.
+// InParallel calls the given function for each of 0..n-1, several calls at a time. It stops early when ctx ends.
 func InParallel(ctx context.Context, n int, do func(int)) error {
 	var running sync.WaitGroup
 	slots := make(chan struct{}, askedAtOnce)

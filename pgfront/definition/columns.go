@@ -84,14 +84,16 @@ func (c *comparison) compareKey() {
 
 const reasonFormerVersion = "A former version of the program must not bring it back."
 
-// isFormerColumn reports whether a column with a name was dropped or renamed, and no other has that name now.
+// isFormerColumn reports whether a column with the given name was dropped or renamed, and no other column has that name
+// now.
 func (c *comparison) isFormerColumn(name string) bool {
 	isNamed := func(has state.Column) bool { return has.Name == name }
 	return c.desc.Schema.Index(name) < 0 &&
 		(slices.ContainsFunc(c.desc.Schema.Columns, isNamed) || c.snapshot.ColumnKnownAs(c.desc, name) >= 0)
 }
 
-// presentColumn returns the column that has a name, or had it before it was renamed. It is nil if there is none.
+// presentColumn returns the column that has the given name, or that had the name before a rename. It returns nil if
+// there is no such column.
 func (c *comparison) presentColumn(name string) *state.Column {
 	if i := c.snapshot.ColumnKnownAs(c.desc, name); i >= 0 && !c.desc.Schema.Columns[i].Dropped {
 		return &c.desc.Schema.Columns[i]
@@ -99,8 +101,8 @@ func (c *comparison) presentColumn(name string) *state.Column {
 	return nil
 }
 
-// compareMissing handles a stated column that the stream lacks. later lists the columns that follow it in the
-// statement.
+// compareMissing handles a stated column that the stream lacks. The parameter later lists the columns that follow the
+// missing column in the statement.
 func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column, later []sql.ColumnDef) {
 	existing := slices.IndexFunc(later, func(def sql.ColumnDef) bool { return c.presentColumn(def.Name) != nil })
 	diff := c.columnChange(def, sql.AddColumn, "is missing", "ADD COLUMN "+columnText(wants))
@@ -114,7 +116,9 @@ func (c *comparison) compareMissing(def sql.ColumnDef, wants state.Column, later
 		if (c.desc.Shared && !c.desc.Schema.ReusesNames()) || needsValues { // ALTER would refuse it
 			diff.Alter = ""
 		}
-	case existing >= 0: // before the next case, whose advice would add the column and leave it stated in the middle
+	// This case must come before the next one, whose advice would add the column although the statement lists it in the
+	// middle.
+	case existing >= 0:
 		diff.Verdict, diff.Fact = Impossible, columnFact(def.Name, "is new, and comes before "+quote.Delimited(later[existing].Name))
 		diff.Reason = "Columns are added at the end. An INSERT or a COPY without a list of columns would mix up their values."
 		// The ALTER alone would only hide the difference, so it must not get into a script.
@@ -170,18 +174,19 @@ func (c *comparison) missingNotNull(has state.Column) Difference {
 	return diff
 }
 
-// compareType returns the difference for a column whose stated type is not the present one. If the verdict is
-// Applied, it also changes has to the stated type.
+// compareType returns the difference for a column whose stated type is not the present one. If the verdict is Applied,
+// it also gives the stated type to the column that its last argument points to.
 func (c *comparison) compareType(def sql.ColumnDef, wants state.Column, has *state.Column) Difference {
 	to := datum.OID(wants.Type)
 	diff := c.columnChange(def, sql.SetType, fmt.Sprintf("has type %s, not %s", typeText(*has), typeText(wants)), "TYPE "+typeText(wants))
 	widens, narrows := rowcodec.Widens(has, to, wants.Typmod), rowcodec.Widens(&wants, datum.OID(has.Type), has.Typmod)
 	isStated := func(was state.Definition) bool { return was.Type == wants.Type && was.Typmod == wants.Typmod }
 	switch {
-	case widens && narrows && to != datum.TextOID: // two programs would change it back and forth
+	case widens && narrows && to != datum.TextOID: // otherwise two programs would change the type back and forth
 		diff.Verdict, diff.Reason = Kept, "Both types have the same values."
 	case widens:
-		_ = rowcodec.Widen(has, to, wants.Typmod) // the action fails in the same way
+		// An error is ignored here, because the ALTER action fails with the same error.
+		_ = rowcodec.Widen(has, to, wants.Typmod)
 	case narrows && slices.ContainsFunc(has.Former, isStated):
 		diff.Verdict, diff.Alter, diff.Reason = Kept, "", "The column was widened from that type, and entries may have larger values."
 	case narrows:
@@ -217,7 +222,7 @@ func (c *comparison) compareDefault(def sql.ColumnDef, has state.Column) {
 	}
 }
 
-// columnText declares a column, except for the constraint of a key.
+// columnText returns the SQL that declares a column, without the constraint of a key.
 func columnText(c state.Column) string {
 	words := []string{quote.Name(c.Name), typeText(c)}
 	if c.NotNull {

@@ -15,14 +15,15 @@ import (
 
 // Stated is what a CREATE statement says.
 type Stated struct {
-	// Request is what the statement would create. Columns and Options tell which parts of that it has spelled out.
+	// Request is what the statement would create. Columns and Options tell which parts of the request the statement has
+	// spelled out.
 	Request state.CreateRequest
 	Columns []sql.ColumnDef
 	Options []sql.Option
 
 	// SetDefault reads an expression for the type of a column, and makes it the column's default.
 	SetDefault func(*state.Column, *pg_query.Node) error
-	// IsVolatile reports whether such an expression may have another value for each row of a statement.
+	// IsVolatile reports whether the expression of a default may have a different value for each row of a statement.
 	IsVolatile func(state.Column, *pg_query.Node) bool
 	// Expires reports whether a limit may remove some of the stream's entries right away.
 	Expires func(state.Retention) bool
@@ -43,7 +44,9 @@ type Difference struct {
 	Fact    string // what differs, as a clause: option "retention" is '90d', not '30d'
 	Reason  string // a sentence about why it is not Applied
 	Alter   string // the statement that removes the difference; "" if there is none
-	Instead string // sentences about what to do if it is Impossible; "" if Alter says that, or only another column helps
+	// Sentences that say what to do if the difference is Impossible. It is "" if Alter already says that, or if only
+	// another column would help.
+	Instead string
 
 	// The statement in Alter, in parsed form.
 	column  *sql.ColumnAction
@@ -53,8 +56,8 @@ type Difference struct {
 // Differences are in the order of the statement.
 type Differences []Difference
 
-// Compare returns the differences between a statement and d, which is in the snapshot. For a consumer, the caller
-// has checked that both read the same stream, with the same WHERE and due.
+// Compare returns the differences between a statement and d, which is in the snapshot. For a consumer, the caller has
+// checked that the statement and d read the same stream, with the same WHERE clause and the same option "due".
 func Compare(stated Stated, snapshot *state.Snapshot, d state.Desc) Differences {
 	c := comparison{stated: stated, snapshot: snapshot, desc: d, present: presentOf(snapshot, d), follows: snapshot.Inherited(d)}
 	c.compareColumns()
@@ -90,7 +93,7 @@ func (c *comparison) compareOption(o option) (fact, assignment string) {
 func (c *comparison) compareOptions() {
 	for _, stated := range c.stated.Options {
 		o, known := optionNamed(stated.Name)
-		if !known || o.class == placing || o.name == "key" { // the unknown ones are for a restore
+		if !known || o.class == placing || o.name == "key" { // the unknown options are those that only a restore uses
 			continue
 		}
 		fact, assignment := c.compareOption(o)
@@ -190,12 +193,12 @@ func (c *comparison) comparePlacement() {
 	c.found = append(c.found, diff)
 }
 
-// With returns the differences that have a verdict.
+// With returns the differences that have the verdict v.
 func (list Differences) With(v Verdict) Differences {
 	return slices.DeleteFunc(slices.Clone(list), func(d Difference) bool { return d.Verdict != v })
 }
 
-// Actions returns what ALTER would be given to remove the differences.
+// Actions returns the column actions and the options that an ALTER would need to remove the differences.
 func (list Differences) Actions() (columns []sql.ColumnAction, set sql.SetOptions) {
 	for _, d := range list {
 		if d.column != nil {
@@ -206,7 +209,7 @@ func (list Differences) Actions() (columns []sql.ColumnAction, set sql.SetOption
 	return columns, set
 }
 
-// Script returns the ALTER statements that remove the differences, as far as there are any.
+// Script returns the ALTER statements that remove the differences. It skips a difference that no ALTER can remove.
 func (list Differences) Script() string {
 	var statements []string
 	for _, d := range list {

@@ -40,7 +40,8 @@ func Dump(snapshot *state.Snapshot, actor *rights.Actor, sees func(*state.Desc) 
 	}
 	d.addContainer("SCHEMA public", rights.Schemas, rights.Initial().Schema, d.roles.Schema)
 	d.addContainer("DATABASE walle", rights.Databases, rights.Initial().Database, d.roles.Database)
-	for _, g := range d.roles.defaultGrants() { // last, or the streams above would get them
+	// These come last, because otherwise the streams above would get the default grants.
+	for _, g := range d.roles.defaultGrants() {
 		d.add(Statement{Foreign: !actor.Is(g.grantor)}, "grant", g.text)
 	}
 	return d.statements
@@ -94,7 +95,7 @@ func (d *dump) addContainer(object string, kind rights.Kind, initial, present ri
 }
 
 // addGrants adds the rights on an object. A grant by a role other than the owner may depend on an earlier such grant.
-// So once one of those grants is marked Foreign, all later ones are too.
+// So once one of those grants is marked Foreign, all later ones are marked Foreign too.
 func (d *dump) addGrants(about Statement, object string, owner rights.OID, initial, present rights.ACL) {
 	delegated := about
 	for _, g := range d.roles.grants(object, owner, initial, present) {

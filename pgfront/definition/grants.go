@@ -61,7 +61,8 @@ func privilegesLike(item rights.Item, acl rights.ACL) rights.Privileges {
 	return 0
 }
 
-// inGrantOrder sorts a list by names, except that a role gets a grant option before it uses that option.
+// inGrantOrder sorts an ACL by the names of the roles, except that a role gets a grant option before it uses that
+// option.
 func (r roles) inGrantOrder(owner rights.OID, acl rights.ACL) (ordered rights.ACL) {
 	waiting := slices.SortedFunc(slices.Values(acl), func(a, b rights.Item) int {
 		return cmp.Or(cmp.Compare(r.name(a.Grantee), r.name(b.Grantee)), cmp.Compare(r.name(a.Grantor), r.name(b.Grantor)))

@@ -26,8 +26,8 @@ func constraintText(k state.FurtherKey) string {
 	return "CONSTRAINT " + quote.Name(k.Name) + " " + string(k.Constraint) + " " + keyColumnsText(k.ColumnNames())
 }
 
-// needsNull reports whether a column must be printed with an explicit NULL. Without it, the column would become NOT
-// NULL if its unique constraint is the table's only one.
+// needsNull reports whether a column must be printed with an explicit NULL. Without that NULL, the column would become
+// NOT NULL if its unique constraint is the table's only one.
 func needsNull(schema *state.Schema, column int) bool {
 	isOnIt := func(k state.FurtherKey) bool { return slices.Equal(k.Columns, []int{column + 1}) }
 	return !schema.Columns[column].NotNull && slices.ContainsFunc(constraintsOf(schema), isOnIt)
@@ -51,8 +51,8 @@ func (c *comparison) compareFurtherKeys() {
 	}
 }
 
-// compareUnique looks for a stated unique key among the present ones, by its columns. A missing key is an error even
-// if it was dropped, since a program that overlooked a warning would run without the constraint. name may be "".
+// compareUnique looks for a stated unique key among the present ones, by its columns. A missing key is an error even if
+// it was dropped, since a program that overlooked a warning would run without the constraint. The key's name may be "".
 func (c *comparison) compareUnique(name string, constraint state.Uniqueness, columns []string) {
 	if c.hasUnique(columns...) {
 		return
@@ -79,7 +79,8 @@ func (c *comparison) addKey(name string, constraint state.Uniqueness, columns []
 	switch {
 	case isTaken && other.NotValid && other.Constraint != state.NotUnique:
 		return "VALIDATE CONSTRAINT " + quote.Name(name)
-	case isTaken, constraint == state.PrimaryKey && present.PrimaryColumns() != nil: // another key has taken its place
+	// Another key has taken the place of the stated one.
+	case isTaken, constraint == state.PrimaryKey && present.PrimaryColumns() != nil:
 		return "ADD UNIQUE " + keyColumnsText(columns)
 	}
 	return "ADD " + either(name == "", "", "CONSTRAINT "+quote.Name(name)+" ") + string(constraint) + " " + keyColumnsText(columns)

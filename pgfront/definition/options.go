@@ -16,7 +16,7 @@ import (
 // subject is the stated or the present definition of a stream or a consumer.
 type subject struct {
 	state.CreateRequest
-	columns *state.Schema // those to which its options refer: for a consumer, the columns of its stream
+	columns *state.Schema // the columns to which the options refer; for a consumer, those of its stream
 }
 
 func presentOf(snapshot *state.Snapshot, d state.Desc) subject {
@@ -42,7 +42,7 @@ func (s subject) workers() state.Workers {
 type option struct {
 	name  string
 	class class
-	value func(subject) string // as SQL. Equal values have equal texts, however they were written
+	value func(subject) string // returns the value as SQL. Equal values have equal texts, however they were written
 }
 
 type class int
@@ -104,7 +104,7 @@ func OptionNames() (names []string) {
 	return names
 }
 
-// IsOption reports whether an option of CREATE is part of a definition. The others carry state, for a restore.
+// IsOption reports whether an option of CREATE is part of a definition. The other options carry state for a restore.
 func IsOption(name string) bool { return slices.Contains(OptionNames(), name) }
 
 func either(condition bool, yes, no string) string {
@@ -115,8 +115,8 @@ func either(condition bool, yes, no string) string {
 }
 
 func keyText(s subject) string {
-	// The option key can be omitted if a constraint implies it. With several UNIQUE constraints it cannot, because
-	// none of them becomes the main key automatically.
+	// The option "key" can be omitted if a constraint implies it. If the table has several UNIQUE constraints, the
+	// option is needed, because none of them becomes the main key automatically.
 	if s.Schema == nil || s.Schema.Unique == state.PrimaryKey || (s.Schema.IsUnique() && len(constraintsOf(s.Schema)) == 0) {
 		return unset
 	}
@@ -129,7 +129,7 @@ func columnOption(schema *state.Schema, position int) string {
 
 func countText(n int) string { return either(n > 0, strconv.Itoa(n), unset) }
 
-// SizeLiteral writes the value of an option for a size, with its unit and quotes, or -1 for no limit.
+// SizeLiteral formats a size as the value of an option, with a unit and in quotes. It formats "no limit" as -1.
 func SizeLiteral(bytes int64) string {
 	return either(bytes > 0, "'"+new(size.Bytes(bytes)).String()+either(bytes%1024 == 0, "'", "B'"), "-1")
 }
@@ -138,7 +138,8 @@ func durationText(d time.Duration, none string) string {
 	return either(d > 0, DurationLiteral(d), none)
 }
 
-// DurationLiteral writes the value of an option in the largest unit that divides it, with quotes.
+// DurationLiteral formats a duration as the value of an option, in quotes. It uses the largest unit that divides the
+// duration.
 func DurationLiteral(d time.Duration) string {
 	d = d.Round(time.Microsecond) // durations are read as floating-point numbers
 	names := []string{"d", "h", "min", "s", "ms"}

@@ -36,7 +36,7 @@ func createText(snapshot *state.Snapshot, d state.Desc) string {
 	return "CREATE OR ALTER " + noun(s.CreateRequest) + " " + s.text()
 }
 
-// ConsumerText returns what follows CREATE CONSUMER in the statement for a request.
+// ConsumerText returns the statement that corresponds to a request, without the leading words CREATE CONSUMER.
 func ConsumerText(req state.CreateRequest, stream state.Desc) string {
 	req.Reads = stream.Name
 	return subject{req, stream.Schema}.text()
@@ -66,7 +66,8 @@ func declarations(schema *state.Schema) (list []string) {
 			continue
 		}
 		unique := i+1 == schema.Key && schema.IsUnique()
-		c.NotNull = c.NotNull && (!unique || (schema.Table && schema.Unique == state.Unique)) // otherwise the constraint implies it
+		// Omit NOT NULL where the key's constraint implies it.
+		c.NotNull = c.NotNull && (!unique || (schema.Table && schema.Unique == state.Unique))
 		text := columnText(c) + either(needsNull(schema, i), " NULL", "")
 		if counter, ok := schema.CounterIndex(); ok && i == counter {
 			text = counterText(c, *schema.Counter)
@@ -97,7 +98,8 @@ func (s Setting) unquoted() string {
 	return s.Name + "=" + strings.ReplaceAll(strings.Trim(s.Value, "'"), "''", "'")
 }
 
-// Settings lists the options of a request that differ from their defaults. columns are those of its stream.
+// Settings lists the options of a request that differ from their defaults. The parameter columns is the schema of the
+// stream to which the options refer.
 func Settings(req state.CreateRequest, columns *state.Schema) []Setting {
 	return subject{req, columns}.settings()
 }
@@ -122,7 +124,7 @@ func Alterable(snapshot *state.Snapshot, d state.Desc) []string {
 	return list
 }
 
-// Spell formats each setting as its name, then sign, then its value.
+// Spell formats each setting as its name and its value, with the given sign between them.
 func Spell(settings []Setting, sign string) (list []string) {
 	for _, s := range settings {
 		list = append(list, s.Name+sign+s.Value)
@@ -148,7 +150,7 @@ func (s subject) settings() (list []Setting) {
 	return list
 }
 
-// ColumnName returns the name of the column at a position, from 1, or "" if there is none.
+// ColumnName returns the name of the column at a position, which is counted from 1. It returns "" if there is none.
 func ColumnName(schema *state.Schema, position int) string {
 	if schema == nil || position < 1 || position > len(schema.Columns) {
 		return ""
@@ -156,7 +158,7 @@ func ColumnName(schema *state.Schema, position int) string {
 	return schema.Columns[position-1].Name
 }
 
-// FilterText returns what follows WHERE, or "" if f is nil. literal quotes the constants.
+// FilterText returns the text that follows WHERE, or "" if f is nil. It quotes the constants with the function literal.
 func FilterText(schema *state.Schema, f *state.Filter, literal func(string) string) string {
 	if f == nil {
 		return ""

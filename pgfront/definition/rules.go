@@ -51,7 +51,8 @@ func (c *comparison) compareCounter() {
 	}
 }
 
-// compareChecks matches the stated checks with the present ones by their conditions. A missing one is an error, as for keys.
+// compareChecks matches the stated checks with the present ones by their conditions. A missing check is an error, as a
+// missing key is.
 func (c *comparison) compareChecks() {
 	stated, present := c.stated.Request.Schema, c.desc.Schema
 	for _, check := range stated.Checks {

@@ -13,18 +13,18 @@ import (
 // Rows encodes rows for a client. One goroutine at a time uses it.
 type Rows struct {
 	codec  *query.Codec
-	memory *memory.Limit // of the node
+	memory *memory.Limit // the node's memory limit
 }
 
 // Codec returns the codec of the values.
 func (e Rows) Codec() *query.Codec { return e.codec }
 
-// Detached returns an encoder for another goroutine, which must write only numbers and times.
+// Detached returns an encoder for use by another goroutine. That goroutine must use it only for numbers and times.
 func (e Rows) Detached() Rows {
 	return Rows{datum.NewCodec(e.codec.Style(), nil), e.memory}
 }
 
-// NewRows returns an encoder. node is the node's memory limit, which is charged for large values.
+// NewRows returns an encoder. The parameter node is the node's memory limit, which is charged for large values.
 func NewRows(codec *query.Codec, node *memory.Limit) Rows { return Rows{codec, node} }
 
 // WriteRow adds a DataRow message. If the row cannot be encoded, it adds nothing.

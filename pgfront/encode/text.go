@@ -17,7 +17,7 @@ type Text struct {
 	client atomic.Pointer[datum.Encoding] // nil while texts need no conversion
 }
 
-// Converting returns the encoding of that name if its texts have to be converted, or nil.
+// Converting returns the encoding with the given name, or nil if texts in that encoding need no conversion.
 func Converting(name string) *datum.Encoding {
 	if e := datum.FindEncoding(name); e != nil && e.Converts() {
 		return e
@@ -28,7 +28,8 @@ func Converting(name string) *datum.Encoding {
 // Set sets the client's encoding. nil means that texts need no conversion.
 func (e *Text) Set(client *datum.Encoding) { e.client.Store(client) }
 
-// clientStrings locates the strings in each type of message: count strings, starting after skip bytes.
+// clientStrings says where the strings are in each type of message. The field skip is the number of bytes before the
+// first string, and the field count is the number of strings.
 var clientStrings = [256]struct{ skip, count int }{
 	'Q': {0, 1}, 'P': {0, 2}, 'B': {0, 2}, 'E': {0, 1}, 'D': {1, 1}, 'C': {1, 1}, 'f': {0, 1},
 }
@@ -55,7 +56,7 @@ func (e *Text) Decode(kind byte, body []byte) ([]byte, error) {
 	return slices.Concat(body[:start], texts, body[end:]), err
 }
 
-// decodeStrings converts strings that end with a zero byte each.
+// decodeStrings converts a sequence of strings, each of which ends with a zero byte.
 func decodeStrings(client *datum.Encoding, strings []byte) ([]byte, error) {
 	var out []byte
 	for text := range bytes.SplitSeq(strings, []byte{0}) {
@@ -65,7 +66,7 @@ func decodeStrings(client *datum.Encoding, strings []byte) ([]byte, error) {
 		}
 		out = append(append(out, decoded...), 0)
 	}
-	return out[:len(out)-1], nil // nothing follows the last one
+	return out[:len(out)-1], nil // remove the zero byte that the loop has added after the final piece
 }
 
 // Readable converts a text to the client's encoding. A character that the encoding lacks becomes a question mark,

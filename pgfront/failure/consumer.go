@@ -15,10 +15,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// sameCode means that a kind keeps the SQLSTATE that it has in conditions.
+// sameCode means that a kind of error keeps the SQLSTATE that the table conditions gives it.
 const sameCode = ""
 
-// consumerConditions replace rows of conditions for an error about a consumer.
+// consumerConditions has rows that replace those of the table conditions if the error is about a consumer.
 var consumerConditions = map[engine.Kind]condition{
 	engine.KindNoStream: {pgerrcode.UndefinedObject, says("consumer %s does not exist", described.name), nil, nil},
 	engine.KindExists:   {pgerrcode.DuplicateObject, says("consumer %s already exists", described.name), nil, nil},

@@ -9,14 +9,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// fullDisks describes the members of a stream that are out of space. If none is, the append was too large for the
-// remaining space, and fullDisks describes all members.
+// fullDisks describes the members of a stream that are out of space. If no member is out of space, the append was too
+// large for the remaining space, and fullDisks describes all members.
 func (x *Explainer) fullDisks(stream replication.StreamID) string {
 	snapshot := x.catalog.Snapshot()
 	var members []replication.NodeID
 	if desc, ok := snapshot.StreamByID(stream); ok {
 		members = desc.Config.Members
-	} else { // the catalog's own
+	} else { // the error concerns the catalog's own stream
 		for _, n := range snapshot.Nodes() {
 			members = append(members, n.ID)
 		}

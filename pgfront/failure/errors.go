@@ -54,7 +54,8 @@ func ErrDoubt(name string, why error) *pgerror.Error {
 		Detail: detailOldCatalog, Hint: HintLocal}
 }
 
-// ErrNeedsCatalog takes the place of ErrDoubt for an independent stream, which other statements go on finding.
+// ErrNeedsCatalog replaces ErrDoubt if the stream is independent. Other statements can still find such a stream without
+// the catalog.
 func ErrNeedsCatalog(statement, name string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.CannotConnectNow, "no majority of the catalog's replicas answers").
 		WithDetail("This %s needs the catalog, although stream \"%s\" is independent.", statement, name).
@@ -104,7 +105,8 @@ func ErrClockInDoubt(ahead time.Duration) error {
 // detailOldCatalog is the DETAIL of errors that a node returns because its catalog may be stale.
 const detailOldCatalog = "This node could not find out whether its catalog is up to date."
 
-// ErrOldList takes the place of a list that may lack a table. A program would conclude that there is none.
+// ErrOldList is returned in place of a list that may lack a table. Given such a list, a program would conclude that the
+// table does not exist.
 var ErrOldList = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: ErrNoOverview.Message,
 	Detail: detailOldCatalog, Hint: "Try again, or on another node. SET read_consistency = 'recent' lists what this node knows."}
 
@@ -112,10 +114,10 @@ var ErrOldList = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: ErrNo
 var WarnOldList = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date",
 	Detail: detailOldCatalog + " Recent streams, entries and writers may be missing.", Hint: HintLocal}
 
-// HintLocal is the hint when a node cannot tell what there is elsewhere.
+// HintLocal is the hint for a node that cannot tell what the other nodes have.
 const HintLocal = "Try again, or on another node. SET read_consistency = 'local' reads what this node has."
 
-// NothingAppended begins the hint of a group that was refused.
+// NothingAppended is the beginning of the hint for a group of rows that was refused.
 const NothingAppended = "Nothing was appended. "
 
 // HintSharedUnknown is the hint for an append to a shared stream whose outcome is unknown.
@@ -205,7 +207,7 @@ var conditions = map[engine.Kind]condition{
 		nil, says("Claim as the role that made the earlier attempts, or use a new token.")},
 }
 
-// CodeOf returns the SQLSTATE of a kind, for an error that has a wording of its own.
+// CodeOf returns the SQLSTATE of a kind, for use in an error that has its own wording.
 func CodeOf(kind engine.Kind) string { return conditions[kind].code }
 
 // says returns a function that formats a message from fields of the error.
@@ -226,7 +228,7 @@ func (e described) entry() string          { return fmt.Sprint(uint64(e.Entry)) 
 func (e described) firstID() string        { return fmt.Sprint(uint64(e.First)) }
 func (e described) noDetail() string       { return "" }
 
-// denied returns the same message that a node's own permission check would.
+// denied returns the same message that a node's own permission check would return.
 func (e described) denied() string {
 	if e.Consumer {
 		return "permission denied for consumer " + quote.Line(e.Name)
@@ -235,7 +237,7 @@ func (e described) denied() string {
 }
 
 // attempt names the failed operation. A change of the catalog is an append to the system stream, which clients do not
-// know of, so it is named after the statement instead.
+// know of, so such a change is named after its statement instead.
 func (e described) attempt() string {
 	switch {
 	case e.Stream != replication.SystemStream:
@@ -271,7 +273,7 @@ func (e described) complaint() string {
 	return string(first) + strings.TrimSuffix(e.Detail[size:], ".")
 }
 
-// cause is engine's detail, or else the cause as a sentence.
+// cause returns the engine's detail or, if there is none, the error's cause as a sentence.
 func (e described) cause() string {
 	if e.Detail != "" || e.Err == nil {
 		return e.Detail
@@ -286,7 +288,7 @@ func (e described) unreadable() string {
 	return fmt.Sprintf("could not read entry %d of stream %s", uint64(e.Entry), e.stream)
 }
 
-// corrupt says what is damaged: one entry, or all that a node has of a stream.
+// corrupt says what is damaged: either one entry, or a node's whole copy of a stream.
 func (e described) corrupt() string {
 	if e.Entry == 0 {
 		return fmt.Sprintf("stream %s cannot be read: its replica on node %s is damaged", e.stream, e.node)
@@ -323,7 +325,7 @@ func (e described) noQuorumHint() string {
 	return hint + fmt.Sprintf("ALTER STREAM %s RECOVER FROM the nodes that are left.", quote.Name(e.Name))
 }
 
-// noQuorum says whose replicas do not answer. A change of a stream needs those of the catalog.
+// noQuorum says whose replicas do not answer. For a change of a stream, these are the replicas of the catalog.
 func (e described) noQuorum() string {
 	switch {
 	case e.Stream == replication.SystemStream:
@@ -382,7 +384,7 @@ func (e described) holderDetail() string {
 }
 
 // trimmedConstraint is the constraint name in the error for reading a trimmed entry. Programs recognize the error by
-// it, because other errors with that SQLSTATE have no constraint.
+// this name, because other errors with that SQLSTATE have no constraint.
 const trimmedConstraint = "first_entry_id"
 
 // Explainer builds the errors for the clients of one node. It is safe for concurrent use.
@@ -393,7 +395,8 @@ type Explainer struct {
 	alive   func(replication.NodeID) bool
 }
 
-// NewExplainer takes the node's name, and a function that reports whether the node is connected to another.
+// NewExplainer returns an Explainer. It takes the node's name, and a function that reports whether this node is
+// connected to a given node.
 func NewExplainer(c *catalog.Catalog, e *engine.Engine, node string, alive func(replication.NodeID) bool) *Explainer {
 	return &Explainer{catalog: c, engine: e, node: node, alive: alive}
 }
@@ -405,7 +408,7 @@ func (x *Explainer) Explain(err error) *pgerror.Error {
 	var long *state.ListError
 	switch {
 	case errors.As(err, &failed) && failed.Kind == engine.KindUnknown:
-		// First, because its cause may be a *pgerror.Error.
+		// Handle this case first, because the cause of an engine error may be a *pgerror.Error.
 		return x.Describe(failed)
 	case errors.As(err, &told):
 		return told
@@ -420,7 +423,7 @@ func (x *Explainer) Explain(err error) *pgerror.Error {
 	return &pgerror.Error{Code: pgerrcode.InternalError, Message: "internal error: " + err.Error()}
 }
 
-// Describe converts an engine error with the table conditions.
+// Describe converts an engine error into an error for the client, using the table in the variable conditions.
 func (x *Explainer) Describe(e *engine.Error) *pgerror.Error {
 	snapshot, remote := x.catalog.Snapshot(), false
 	if desc, ok := snapshot.StreamByID(e.Stream); ok {
@@ -480,10 +483,11 @@ func (x *Explainer) Describe(e *engine.Error) *pgerror.Error {
 	return withConsumerFacts(out, e)
 }
 
-// keepDatabaseLogs follows the advice to trim streams.
+// keepDatabaseLogs is a warning that is added after the advice to trim streams.
 const keepDatabaseLogs = "Do not trim a database's log, such as a stream of Replicate: it may have the only snapshot."
 
-// ErrStoredQuota has the code of a full disk, which programs know how to wait out.
+// ErrStoredQuota returns the error for an exceeded storage quota. It has the SQLSTATE of a full disk, because programs
+// already know how to wait and retry after that error.
 func ErrStoredQuota(stream string, excess quota.Excess) error {
 	told := pgerror.Newf(pgerrcode.DiskFull, "the owner of stream \"%s\" has reached its quota of stored bytes", quote.Line(stream)).
 		WithDetail("The streams of role \"%s\" take %s, and its max_stored_bytes is %s.",

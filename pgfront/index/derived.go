@@ -10,9 +10,9 @@ import (
 
 // withDerived returns the indexes that the catalog has, followed by the one that a table derives from its unique key.
 //
-// In PostgreSQL a primary key is a B-tree, so programs expect it to serve ranges and order. Here the key has only hashes,
-// and a btree index without hashes does the rest. That index is not in the catalog, so a table of any release has it. It
-// has no ID, and the name of the key.
+// In PostgreSQL a primary key is a B-tree, so programs expect it to serve ranges and order. Here the key has only
+// hashes, and a btree index without hashes does the rest. That index is not in the catalog, so a table of any release
+// has it. It has the name of the key, and no ID.
 func withDerived(stored state.Indexes, rel *relation.Desc) state.Indexes {
 	if !rel.IsTable() || rel.Key == nil || !rel.Key.Unique {
 		return stored

@@ -10,5 +10,5 @@
 // The unique key of a table adds an index of the same kind (derived.go).
 //
 // An index hides no entry as long as the builder and a query agree on the value of each entry, and on its hash and rank
-// (value.go, rank.go). All on which that depends is in the index's fingerprint (registry.go).
+// (value.go, rank.go). Everything that this agreement depends on is part of the index's fingerprint (registry.go).
 package index

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// MaxValues is the most values that one look-up may have. With more, a scan is rarely slower.
+// MaxValues limits the number of values in one look-up. With more values, a scan is rarely slower than the look-up.
 const MaxValues = 10_000
 
 // Translator converts the look-ups of a query on one stream into index filters.
@@ -99,7 +99,7 @@ type Reach struct {
 	Ranks segment.Range
 }
 
-// Has is relation.Reach's.
+// Has implements relation.Reach.
 func (r *Reach) Has(v datum.Value) bool {
 	if v.IsNull() {
 		return r.Ranks.Null

@@ -17,13 +17,14 @@ import (
 
 const (
 	keyPoll = 50 * time.Millisecond
-	// keyPatience is how long a member may make no progress. It allows for the merge of large segments.
+	// keyPatience is how long AwaitKeys waits for a member that makes no progress. It is long enough for a merge of
+	// large segments.
 	keyPatience = time.Minute
 )
 
-// DueDefinitions is like Definitions, but omits the query indexes of a unique key that is still Building. The key's
-// own index is built outside the scheduler and occupies a processor, so building these too would take the processor
-// that is left for appends.
+// DueDefinitions is like Definitions, but omits the query indexes of a unique key that is still Building. The key's own
+// index is built outside the scheduler and occupies a processor, so building the query indexes at the same time would
+// take the processor that is left for appends.
 func (r *Registry) DueDefinitions(d state.Desc) []keys.Definition {
 	p, isDue := r.plannedFor(&d), make(map[segment.Fingerprint]bool)
 	for i, x := range p.indexes {
@@ -46,7 +47,7 @@ func (r *Registry) keyProgress(_ context.Context, q keyQuestion) keys.Progress {
 	return r.cfg.Keys.Progress(q.Stream, q.Index)
 }
 
-// AwaitKeys waits until the members of d have indexed its secondary unique keys at least up to the entry through. An
+// AwaitKeys waits until the members of d have indexed its secondary unique keys at least up to the given entry. An
 // index is only an optimization, so AwaitKeys skips a member that does not answer or makes no progress.
 func (r *Registry) AwaitKeys(ctx context.Context, d state.Desc, through replication.EntryID) {
 	var waiting sync.WaitGroup

@@ -41,7 +41,8 @@ func (r *Registry) report(_ context.Context, streams []replication.StreamID) Rep
 	return report
 }
 
-// Reports asks the members of some streams. A node that does not answer has a nil report.
+// Reports asks the members of the given streams how far they have built their indexes. The report of a node that does
+// not answer is nil.
 func (r *Registry) Reports(ctx context.Context, streams []state.Desc) map[replication.NodeID]Report {
 	asked := make(map[replication.NodeID][]replication.StreamID)
 	for _, d := range streams {

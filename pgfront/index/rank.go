@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// rankOf returns the rank of a value that is not null. That of a text is its first 32 bytes, and that of an array follows
-// from its first element.
+// rankOf returns the rank of a value that is not null. The rank of a text is its first 32 bytes. The rank of an array
+// is derived from its first element.
 func rankOf(t datum.OID, v datum.Value) (r segment.Rank) {
 	switch v.Kind() {
 	case datum.KindString:
@@ -39,8 +39,9 @@ func rankOf(t datum.OID, v datum.Value) (r segment.Rank) {
 	return r
 }
 
-// isUnshared reports whether only one value of a type can have a rank. A rank that fills all its bytes may have been cut,
-// and the bytes of a bytea or an inet may end with zeros, as the rank of a shorter one does.
+// isUnshared reports whether only one value of the type t can have the rank r. Several values may share a rank that
+// fills all its bytes, because such a rank may have been truncated. Values of bytea and inet may share a rank too,
+// because their bytes may end with zeros, and the rank of a shorter value is padded with zeros.
 func isUnshared(t datum.OID, r segment.Rank) bool {
 	return isScalar(t) && t != datum.ByteaOID && t != datum.InetOID && r.Bytes()[segment.RankBytes-1] == 0
 }
@@ -49,12 +50,12 @@ const signBit = 1 << 63
 
 func rankOfFloat(f float64) uint64 {
 	switch {
-	case math.IsNaN(f): // above all numbers
+	case math.IsNaN(f): // NaN sorts above all numbers
 		return math.MaxUint64
 	case f < 0:
 		return ^math.Float64bits(f)
 	}
-	return math.Float64bits(f) | signBit // -0 is 0
+	return math.Float64bits(f) | signBit // -0 gets the same rank as 0
 }
 
 // rankOfNumeric does not depend on the number's scale. A digit takes 4 bits, and is never written as 0:
@@ -123,11 +124,12 @@ func rankOfArray(a *datum.Array) segment.Rank {
 // jsonOrder is the order of the kinds of jsonb.
 var jsonOrder = []datum.JSONKind{datum.JSONNull, datum.JSONString, datum.JSONNumber, datum.JSONBool, datum.JSONArray, datum.JSONObject}
 
-// rankOfJSON tells scalars apart, and arrays and objects only by their lengths.
+// rankOfJSON returns the rank of a jsonb value. The rank of a scalar depends on its value, but the rank of an array or
+// an object depends only on its length.
 func rankOfJSON(j *datum.JSON) segment.Rank {
 	within := segment.Rank{uint64(len(j.Elems))}
 	switch {
-	case j.Kind == datum.JSONArray && len(j.Elems) == 0: // PostgreSQL puts it before all other values
+	case j.Kind == datum.JSONArray && len(j.Elems) == 0: // PostgreSQL sorts an empty array before all other values
 		return segment.Rank{}
 	case j.Kind == datum.JSONString:
 		within = rankOf(datum.TextOID, datum.String(j.Text))
@@ -139,7 +141,7 @@ func rankOfJSON(j *datum.JSON) segment.Rank {
 	return inClass(byte(1+slices.Index(jsonOrder, j.Kind)), within)
 }
 
-// inClass puts a byte in front of a rank, which loses its last byte.
+// inClass puts a class byte in front of a rank. The rank loses its last byte to make room.
 func inClass(class byte, r segment.Rank) segment.Rank {
 	all := r.Bytes()
 	copy(all[1:], all[:])

@@ -32,11 +32,11 @@ type Config struct {
 	Peers   catalog.Peers
 	Memory  *memory.Limit
 	Turns   *turn.Scheduler
-	Usage   *usage.Ledger // gets the time that each role's indexes take to build
+	Usage   *usage.Ledger // is charged with the time that each role's indexes take to build
 	Node    string        // this node's name
-	Release string        // of the program
+	Release string        // the release of this program
 
-	// Describe returns the columns of a stream, and SetHeader fills in those that all streams have.
+	// Describe returns the columns of a stream, and SetHeader fills in the columns that all streams have.
 	Describe  func(state.Desc) *relation.Desc
 	SetHeader func([]datum.Value, *replication.Entry)
 }
@@ -47,7 +47,7 @@ type Registry struct {
 
 	mu      sync.Mutex // guards what follows
 	streams map[replication.StreamID]planned
-	sweepAt int // the size of streams at which dropped ones are removed
+	sweepAt int // when the map streams reaches this size, the dropped streams are removed from it
 }
 
 // planned holds the planned indexes of a stream, and the definitions that they were planned from.
@@ -64,7 +64,7 @@ func NewRegistry(cfg Config) *Registry {
 	return &Registry{cfg: cfg, streams: make(map[replication.StreamID]planned)}
 }
 
-// Of returns an element for each of d.Indexes. The caller must not change them.
+// Of returns the planned index for each of d.Indexes. The caller must not change the result.
 func (r *Registry) Of(d *state.Desc) []relation.Index { return r.Searched(d)[:len(d.Indexes)] }
 
 // Searched returns the declared indexes, followed by any derived index.
@@ -124,8 +124,9 @@ const (
 	headerColumns = 3
 )
 
-// fingerprint covers all that decides the content of an index, and no name. Any release may correct a function, and a
-// function may round differently on another processor. So an index with functions belongs to one program.
+// fingerprint covers everything that determines the content of an index, but no names. Any release may correct a
+// function, and a function may round differently on another processor. So an index that calls functions is valid only
+// for one build of the program.
 func (r *Registry) fingerprint(schema *state.Schema, x *relation.Index, e *query.IndexedExpr) uint64 {
 	text := fmt.Appendf(nil, "%d %d %s %d %q %q", revision, summarized, x.Method, e.Type, e.Signature, e.Conditions)
 	if x.IsDerived() {
@@ -180,7 +181,7 @@ func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *q
 			err := decoder.Decode(e.Data, row[headerColumns:])
 			return row[x.Column], true, err
 		}
-		// Copy it: a computation that times out keeps running after the store has freed the entry.
+		// Copy the data, because a computation that times out keeps running after the store has freed the entry.
 		own = append(own[:0], e.Data...)
 		if err := decoder.Decode(own, row[headerColumns:]); err != nil {
 			return datum.Null, false, err
@@ -189,7 +190,8 @@ func (r *Registry) newEvaluator(schema *state.Schema, x *relation.Index, expr *q
 	}
 	var h hasher
 	evaluate := func(e *replication.Entry, out *segment.Value) (err error) {
-		defer pgerror.Recover(&err) // a panic here would crash the node, and again on the same entry after a restart
+		// A panic here would crash the node, and would crash it again on the same entry after a restart.
+		defer pgerror.Recover(&err)
 		switch v, included, err := valueOf(e); {
 		case err != nil:
 			return err

@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// revision is part of every fingerprint. Raise it if a stored value gets another hash or rank.
+// revision is part of every fingerprint. Raise it whenever a change of the code gives a stored value a different hash
+// or rank.
 const revision = 2
 
 // scalarTypes can be indexed with any method.
@@ -22,11 +23,11 @@ func isIndexable(t datum.OID) bool {
 	return isScalar(t) || t == datum.JSONBOID || isScalar(datum.ElemType(t))
 }
 
-// hasher gives equal values the same hash, such as 1.0 and 1.00.
+// hasher computes hashes of values. Equal values, such as 1.0 and 1.00, get the same hash.
 type hasher struct{ key []byte }
 
 func (h *hasher) hash(t datum.OID, v datum.Value) segment.Hash {
-	if v.Kind() == datum.KindString && t != datum.BPCharOID { // it may be long
+	if v.Kind() == datum.KindString && t != datum.BPCharOID { // the string may be long
 		return segment.HashOf(v.Bytes())
 	}
 	h.key = datum.AppendKey(h.key[:0], t, v)

@@ -32,16 +32,16 @@ type Use struct {
 	Row     int64
 	Further int   // see state.KeyValue
 	Version int64 // the version that the row gives; 0 for the next one
-	Stored  int64 // the key's version in the stream. Only that of the key's first row counts
+	Stored  int64 // the key's version in the stream. It is read only from the key's first row
 }
 
-// Conflict is a use whose version is not Next.
+// Conflict is a Use whose version differs from the expected one, which is in the field Next.
 type Conflict struct {
 	Use
 	Next int64
 }
 
-// Check is given all keys of some rows, in the order of the rows.
+// Check finds conflicts among the keys of some rows. The caller must add all keys in the order of the rows.
 type Check struct {
 	spool      *tempfile.Spool
 	seeds      [2]maphash.Seed
@@ -57,7 +57,7 @@ type partition struct {
 // hash identifies a key. A collision would report a false conflict, but becomes likely only with about 2^64 keys.
 type hash [2]uint64
 
-// New returns a check that adds to a spool whatever does not fit its buffers.
+// New returns a Check that writes to the spool whatever does not fit in its buffers.
 func New(spool *tempfile.Spool) *Check {
 	return &Check{spool: spool, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, passKeys: passKeys}
 }

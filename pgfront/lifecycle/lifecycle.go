@@ -20,7 +20,7 @@ import (
 // session's statement, to end the session, and to list it.
 type Lifecycle struct {
 	conn     net.Conn
-	ending   atomic.Bool // leaving or stopped is set
+	ending   atomic.Bool // true if the field leaving or the field stopped is set
 	turns    *turn.Taker // schedules all statements on the processors
 	account  *memory.Account
 	progress ProgressSignal // gets the reports of all statements
@@ -31,8 +31,8 @@ type Lifecycle struct {
 
 	mu     sync.Mutex // guards what follows
 	scope  context.Context
-	cancel context.CancelCauseFunc // cancels scope
-	busy   bool                    // a statement runs in scope
+	cancel context.CancelCauseFunc // cancels the context in the field scope
+	busy   bool                    // a statement is running in the context scope
 	// prepared means that parsing or planning has ended, and the statement may begin within the same message. Only
 	// the session sets it.
 	prepared bool
@@ -44,23 +44,23 @@ type Lifecycle struct {
 	status   Status         // for walle.sessions
 }
 
-// Status is what others see of a session.
+// Status is what other sessions can see of a session.
 type Status struct {
 	Application string
-	Statement   string // the running one, or the last one
+	Statement   string // the running statement, or else the last one
 	QueryID     uint64 // its fingerprint; 0 if it has none
 	State       string // active, idle, idle in transaction …
 	Since       time.Time
 }
 
-// Open initializes a new session's Lifecycle. Statements are scheduled through turns, and their memory is charged to
-// account.
+// Open initializes a new session's Lifecycle. The given Taker schedules the session's statements, and their memory is
+// charged to the given account.
 func (l *Lifecycle) Open(conn net.Conn, turns *turn.Taker, account *memory.Account) {
 	l.conn, l.turns, l.account = conn, turns, account
 	l.open()
 }
 
-// Close ends the context of the statements, after the last one.
+// Close cancels the context of the statements. Call it after the last statement.
 func (l *Lifecycle) Close() { l.cancel(nil) }
 
 // Patience returns a context that is cancelled by Stop and Expel.
@@ -77,7 +77,7 @@ func (l *Lifecycle) open() {
 	l.renewScope()
 }
 
-// renewScope creates the context in which statements run. It is reused until a statement is cancelled.
+// renewScope creates the context in which statements run. The context is reused until a statement is cancelled.
 func (l *Lifecycle) renewScope() {
 	observed := progress.WithObserver(context.Background(), l.progress.Send)
 	l.scope, l.cancel = context.WithCancelCause(turn.With(observed, l.turns))
@@ -88,7 +88,7 @@ func (l *Lifecycle) Begin(text string, queryID uint64, now time.Time) context.Co
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.status.State, l.status.Statement, l.status.QueryID, l.status.Since = "active", text, queryID, now
-	if l.prepared { // a cancellation during the step, or since, is for this statement
+	if l.prepared { // a cancellation during or after the preparing step applies to this statement
 		l.prepared, l.busy = false, true
 		return l.scope
 	}
@@ -110,7 +110,7 @@ func (l *Lifecycle) resumeLocked() context.Context {
 	return l.scope
 }
 
-// End says that the statement has ended, and which state the session is in.
+// End records that the statement has ended, and the state that the session is now in.
 func (l *Lifecycle) End(state string) {
 	l.mu.Lock()
 	l.busy, l.status.State = false, state
@@ -145,7 +145,8 @@ func (l *Lifecycle) Running() context.Context {
 	return context.Background()
 }
 
-// RunningFor returns for how long the statement has run; 0 if there is none, or it waits without a limit.
+// RunningFor returns how long the current statement has been running. It returns 0 if no statement is running, or if
+// the statement is in a wait without a time limit.
 func (l *Lifecycle) RunningFor() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -155,7 +156,7 @@ func (l *Lifecycle) RunningFor() time.Duration {
 	return time.Since(l.status.Since)
 }
 
-// Seen is what walle.sessions shows.
+// Seen returns the status that walle.sessions shows.
 func (l *Lifecycle) Seen() Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,7 +167,7 @@ func (l *Lifecycle) Seen() Status {
 	return status
 }
 
-// SetApplication changes the name of the client's program that others see.
+// SetApplication changes the name of the client's program, as other sessions see it.
 func (l *Lifecycle) SetApplication(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -199,12 +200,13 @@ func (l *Lifecycle) Stop() {
 	l.stopLocked()
 }
 
-// Expel makes the session end now, and gives the client the error why.
+// Expel makes the session end now. The client gets the given error as the reason.
 func (l *Lifecycle) Expel(why *pgerror.Error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.expelled == nil {
-		// A client that does not read would keep the session in a write, and its claims renewed, for ever.
+		// Otherwise a client that does not read would block the session in a write for ever, and the session's claims
+		// would keep being renewed.
 		time.AfterFunc(EndTimeout, func() { l.conn.Close() })
 	}
 	l.expelled = why
@@ -253,8 +255,8 @@ func (l *Lifecycle) Await() (end func()) {
 	}
 }
 
-// Rest records that the session waits for a message, and reports whether it has to end instead. If toCommit is set,
-// the session has an open transaction, so it does not count as idle.
+// Rest records that the session waits for a message, and reports whether the session has to end instead. If toCommit is
+// set, the session has an open transaction, so it does not count as idle.
 func (l *Lifecycle) Rest(toCommit bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -282,8 +284,8 @@ func (l *Lifecycle) IsEnding() bool { return l.ending.Load() }
 // Turns returns the session's handle in the scheduler that shares out the processors.
 func (l *Lifecycle) Turns() *turn.Taker { return l.turns }
 
-// SetReadDeadline sets the connection's read deadline, unless the session is stopped. Stop has then set a deadline
-// that must remain.
+// SetReadDeadline sets the connection's read deadline, unless the session is stopped. In that case Stop has already set
+// a deadline, which must remain.
 func (l *Lifecycle) SetReadDeadline(t time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

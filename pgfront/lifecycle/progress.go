@@ -14,7 +14,7 @@ import (
 // a ParameterStatus message. Any message counts as a sign of life, and all releases of the client ignore unknown
 // parameters.
 type ProgressSignal struct {
-	notify func(messages []byte) // sends them at once; nil for other clients
+	notify func(messages []byte) // sends messages at once; nil unless the client is WALLE's Go client
 
 	mu   sync.Mutex // guards sent
 	sent time.Time

@@ -30,14 +30,14 @@ type AlterSlot struct{ Slot string }
 // DropSlot is DROP_REPLICATION_SLOT.
 type DropSlot struct {
 	Slot string
-	Wait bool // until the slot is not active
+	Wait bool // wait until the slot is no longer active
 }
 
 // Start is START_REPLICATION.
 type Start struct {
 	Slot    string
 	From    LSN
-	Options []Option // of the plugin
+	Options []Option // the options for the plugin
 }
 
 // Option is a name and a value. The value is "" if none was given.
@@ -118,7 +118,7 @@ func (p *parser) createSlot() CreateSlot {
 			p.fail(errValue(o).WithHint("The values are use and nothing."))
 		}
 	}
-	for { // the options as they were written before PostgreSQL 15
+	for { // parse the options in the syntax that PostgreSQL used before version 15
 		switch {
 		case p.maybe("use_snapshot"):
 			c.UseSnapshot = true

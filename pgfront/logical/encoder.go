@@ -23,7 +23,7 @@ type Column struct {
 	Typmod int32
 }
 
-// Page is consecutive entries of a stream. It may begin and end within a group.
+// Page is a run of consecutive entries of a stream. It may begin and end within a group.
 type Page struct {
 	Table   *Table
 	Entries []replication.Entry
@@ -50,13 +50,13 @@ type Encoder struct {
 
 	described *Table
 	buf       []byte
-	// first and last are the entries of the open transaction, or of the previous one.
+	// first and last are the first and last entries of the open transaction or, if none is open, of the previous one.
 	first, last replication.EntryID
 }
 
-// Add emits the messages for entry i of a page, or nothing if it returns an error. The very first entry begins a
-// transaction even in the middle of a group, because a trim may have removed the group's beginning, or the subscriber
-// may already have it.
+// Add emits the messages for entry i of a page. If it returns an error, it has emitted nothing. The very first entry
+// begins a transaction even in the middle of a group, because a trim may have removed the group's beginning, or the
+// subscriber may already have it.
 //
 // All rows of a transaction are sent at the position of its first row. If a subscriber reports a row's position and
 // then loses the open transaction, it gets all of that transaction again (R3).
@@ -66,7 +66,7 @@ func (c *Encoder) Add(page Page, i int) error {
 	if err != nil {
 		return err
 	}
-	defer clear(row) // it would keep a large entry in memory
+	defer clear(row) // otherwise the row would keep a large entry in memory
 	buf, first, last := borrowed.Reuse(c.buf), c.first, c.last
 	if e.ID > last {
 		first, last = e.ID, page.lastOfGroup(i)
@@ -88,7 +88,7 @@ func (c *Encoder) Add(page Page, i int) error {
 		c.Emit(changeOf(first), buf[:begun])
 	}
 	if described > begun {
-		c.Emit(0, buf[begun:described]) // as in PostgreSQL, it has no position
+		c.Emit(0, buf[begun:described]) // as in PostgreSQL, the message that describes the table has no position
 	}
 	c.Emit(changeOf(first), buf[described:])
 	if e.ID == last {
@@ -107,7 +107,7 @@ func (c *Encoder) XID() uint32 { return xid(c.last) }
 // xid returns the id of the transaction that ends with an entry. Subscribers use it only for display.
 func xid(last replication.EntryID) uint32 { return uint32(last) }
 
-// pgEpoch is 2000-01-01, from which PostgreSQL counts, in µs since 1970.
+// pgEpoch is PostgreSQL's epoch, 2000-01-01, in microseconds since 1970.
 const pgEpoch = 946684800 * datum.MicrosPerSecond
 
 // CommitTime returns when an entry was appended, in microseconds since PostgreSQL's epoch.

@@ -45,7 +45,8 @@ func (s *Sender) noteFeedback(m []byte) {
 	}
 }
 
-// reachedLocked returns a position that a subscriber has surely reached if it reports l (R5, R7).
+// reachedLocked returns a position that a subscriber has certainly reached, given that it has reported the position l
+// (R5, R7).
 func (s *Sender) reachedLocked(l LSN) LSN {
 	switch l = resolve(s.Plugin, l); {
 	case l.IsVague():

@@ -55,9 +55,9 @@ func (s *Sender) checkHandOver() error {
 		WithHint("PostgreSQL tries again. No rows are lost.")
 }
 
-// InterruptsSyncs reports whether an apply worker must first interrupt the table syncs of its stream. The worker has
-// asked for the position asked, and resumes after the entry after. A slot's first worker never has to, because only
-// an earlier worker could have started a sync.
+// InterruptsSyncs reports whether an apply worker must first interrupt the table syncs of its stream. The arguments are
+// the position that the worker has asked for, and the entry after which it resumes. A slot's first worker never has to,
+// because only an earlier worker could have started a sync.
 func (s Slot) InterruptsSyncs(asked LSN, after replication.EntryID) bool {
 	return !s.New && (asked == 0 || asked.Entry() < after)
 }

@@ -23,7 +23,7 @@ const (
 	endOffset    = 15
 )
 
-// Origin is the position before all entries, where a new slot is.
+// Origin is the position before all entries, at which a new slot starts.
 const Origin LSN = endOffset
 
 // Unreachable is beyond all entries. It stands for the end of a stream that is not known.

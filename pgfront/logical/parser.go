@@ -18,7 +18,7 @@ type parser struct {
 
 type token struct {
 	kind tokenKind
-	text string // a word in lower case; otherwise without its quotes
+	text string // a word is converted to lower case, and a quoted token has lost its quotes
 }
 
 type tokenKind uint8
@@ -81,7 +81,7 @@ func (p *parser) quoted(kind tokenKind) {
 	p.next = token{kind, strings.Join(parts, mark)}
 }
 
-// maybe moves past a keyword or a symbol, if that comes next.
+// maybe moves past the next token if that token is the given keyword or symbol.
 func (p *parser) maybe(text string) bool {
 	if k := p.next.kind; k != word && k != symbol || p.next.text != text {
 		return false

@@ -22,10 +22,10 @@ const (
 type Plugin interface {
 	// Publication is the stream that the options name; "" if they name none.
 	Publication() string
-	// Binary reports whether the messages may be other than text.
+	// Binary reports whether the messages may contain binary data.
 	Binary() bool
 
-	// describe appends nothing if the plugin has no message that describes a table.
+	// describe appends the message that describes a table. It appends nothing if the plugin has no such message.
 	describe(buf []byte, t *Table) ([]byte, error)
 	begin(buf []byte, last replication.EntryID, commitTime int64) []byte
 	insert(buf []byte, t *Table, row []datum.Value) ([]byte, error)
@@ -69,7 +69,7 @@ func NewPlugin(name string, options []Option, codec *datum.Codec) (Plugin, error
 	return newPgOutput(options, codec)
 }
 
-// flag reads a Boolean option. Without a value it is true.
+// flag reads a Boolean option. An option without a value is true.
 func (o Option) flag() (bool, error) {
 	switch strings.ToLower(o.Value) {
 	case "", "on", "yes":

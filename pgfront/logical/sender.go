@@ -11,11 +11,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Source is the entries of a stream, through a slot.
+// Source supplies the entries of a stream, as read through a slot.
 type Source interface {
-	// Next waits for the entries that follow, and returns some. They are valid until the next call.
+	// Next waits for the following entries, and returns some of them. They are valid until the next call.
 	Next(context.Context) (Page, error)
-	// WholeGroups returns the last group end at or before the given entry. It may be called while Next waits.
+	// WholeGroups returns the last entry that ends a group, at or before the given entry. It may be called while Next
+	// waits.
 	WholeGroups(context.Context, replication.EntryID) (replication.EntryID, error)
 	// Confirm stores the subscriber's position. It is called once a second, even if the position is unchanged or Next
 	// is waiting. It returns an error if the subscriber must stop.
@@ -33,7 +34,7 @@ type Client interface {
 // ErrCopyDone says that the client wants no more entries.
 var ErrCopyDone = errors.New("the client has sent CopyDone")
 
-// Sender streams entries to one subscriber. It keeps one page of entries and flushAt bytes of messages, so a
+// Sender streams entries to one subscriber. It holds at most one page of entries and flushAt bytes of messages, so a
 // subscriber that does not read costs no more than that.
 type Sender struct {
 	Source  Source
@@ -47,7 +48,7 @@ type Sender struct {
 
 	writing sync.Mutex // held while messages are made and sent; guards what follows
 	out     wire.Buffer
-	sent    replication.EntryID // the last entry whose commit is in out, or has left
+	sent    replication.EntryID // the last entry whose commit message is in the buffer out, or has been sent
 	longest int                 // the length of the longest message so far
 	now     uint64              // the time in the messages that are being made
 
@@ -55,7 +56,7 @@ type Sender struct {
 	status   Status
 	reported LSN  // the highest position that the subscriber has reported as written, uncorrected
 	reach    LSN  // how far a position plus a message length can exceed the message's position: see sum.go
-	guessed  bool // a position of status was not reported exactly, so it may lie within a transaction
+	guessed  bool // a position in the field status was not reported exactly, so it may lie within a transaction
 	// busyAt is when the subscriber last sent feedback, or was last sent another flushAt bytes. Sending less proves
 	// nothing, because the kernel can buffer small messages for hours even if the subscriber hangs.
 	busyAt  time.Time
@@ -64,7 +65,7 @@ type Sender struct {
 
 // Status is a row of pg_stat_replication. Nodes exchange it as JSON, so do not rename its fields.
 type Status struct {
-	Sent, Written, Flushed, Applied LSN // the last three as the subscriber says; 0 if it has not
+	Sent, Written, Flushed, Applied LSN // the subscriber reports the last three; each is 0 until it has been reported
 	RepliedAt                       time.Time
 }
 
@@ -75,7 +76,7 @@ const (
 	confirmTimeout    = 5 * time.Second
 )
 
-// Run sends the entries that follow the entry after, on the caller's goroutine. It returns nil when the client sends
+// Run sends the entries that follow the given entry, on the caller's goroutine. It returns nil when the client sends
 // CopyDone. It starts three more goroutines, which keep working while Run waits for entries or for the client: one
 // reads feedback, one stores it, and one sends keepalives.
 func (s *Sender) Run(ctx context.Context, after replication.EntryID) error {
@@ -108,7 +109,7 @@ func (s *Sender) Status() Status {
 	return s.status
 }
 
-// newEncoder returns an encoder for send.
+// newEncoder returns an encoder for the method send.
 func (s *Sender) newEncoder() *Encoder {
 	return &Encoder{Plugin: s.Plugin, Emit: func(at LSN, message []byte) {
 		s.longest = max(s.longest, len(message))
@@ -135,7 +136,7 @@ func (s *Sender) send(encoder *Encoder, page Page) error {
 	s.now = clock()
 	for i := range page.Entries {
 		if err := encoder.Add(page, i); err != nil {
-			return cmp.Or(s.flushLocked(), err) // the subscriber gets all that is before the bad entry
+			return cmp.Or(s.flushLocked(), err) // the subscriber gets everything that precedes the bad entry
 		}
 		if page.Entries[i].GroupEnd {
 			s.sent = page.Entries[i].ID

@@ -16,14 +16,14 @@ type Slot struct {
 	Name      string
 	History   History // zero until its first use binds the slot to a stream
 	Confirmed replication.EntryID
-	// Unused says that the slot has sent nothing since it was created or restarted. A subscriber that is beyond it has
-	// its position from elsewhere: from another stream, or from before a restore or a recovery.
+	// Unused says that the slot has sent nothing since it was created or restarted. If a subscriber is ahead of such a
+	// slot, it got its position elsewhere: from another stream, or from before a restore or a recovery.
 	Unused bool
 	// New says that the slot is unused, and was never restarted.
 	New bool
 	// Resends means that a subscriber that asks for a position before the slot's gets those entries again. That is
 	// right only for PostgreSQL, which stores its position together with its rows. Other clients may ask for the same
-	// position at every start. It is also wrong after a statement has advanced the slot to skip entries.
+	// position at every start. Resending is also wrong after a statement has advanced the slot to skip entries.
 	Resends bool
 }
 
@@ -38,7 +38,7 @@ type History struct {
 type Stream struct {
 	Name          string
 	History       History
-	First, Commit replication.EntryID // the entries that it keeps
+	First, Commit replication.EntryID // the range of entries that the stream keeps
 }
 
 // Resume returns the entry after which to continue for a subscriber that asks for a position (R4).
@@ -93,7 +93,7 @@ func (s Slot) errNotSent(stream Stream, after replication.EntryID) error {
 		WithHint("%s Or, if they are the same, %s FROM %d.", hintAgain, remedy, uint64(after+1))
 }
 
-// Fits returns an error if the slot's position does not mean the entries of stream.
+// Fits returns an error if the slot's position does not refer to the entries of the given stream.
 func (s Slot) Fits(stream Stream) error {
 	switch {
 	case s.History == History{}:
@@ -124,7 +124,7 @@ func ErrDropped(slot string) error {
 	return errLost(slot).WithDetail("Its stream was dropped. A new stream of the same name has other entries.")
 }
 
-// ErrTrimmed is the error of a slot whose next entry is below first.
+// ErrTrimmed is the error of a slot whose next entry lies before the stream's first entry.
 func ErrTrimmed(slot string, first replication.EntryID) error {
 	return errLost(slot).
 		WithDetail("Entries that it has not confirmed were trimmed. The first entry kept is %d.", uint64(first)).
@@ -146,5 +146,6 @@ func CheckSlotName(name string) error {
 		WithHint("A slot's name has 1 to 63 lower case letters, digits and underscores.")
 }
 
-// IsSyncSlot reports whether a name is one that a subscriber gives to the slot with which it fills a new table.
+// IsSyncSlot reports whether a name has the form that a subscriber uses for the slot through which it fills a new
+// table.
 func IsSyncSlot(name string) bool { return syncSlotName.MatchString(name) }

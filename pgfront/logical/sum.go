@@ -66,8 +66,8 @@ func spare(p Plugin, e replication.EntryID) []LSN {
 	return spareDigits[e%2]
 }
 
-// shift returns the position at which to send a message whose natural position is at. Both positions refer to the
-// same entry.
+// shift returns the position at which to send a message, given the message's natural position. Both positions refer to
+// the same entry.
 func shift(p Plugin, at LSN, length int) (sent LSN) {
 	e := at.Entry()
 	if at%perEntry == endOffset {
@@ -85,7 +85,7 @@ func shift(p Plugin, at LSN, length int) (sent LSN) {
 	return at + vagueOffset
 }
 
-// Asked returns the position that a subscriber asks for; 0 if it leaves that to the slot.
+// Asked returns the position that a subscriber asks for. It returns 0 if the subscriber lets the slot choose.
 func (c Start) Asked(p Plugin) LSN {
 	if c.From == Unreachable || c.From == Unreachable.Vague() {
 		return 0

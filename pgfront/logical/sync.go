@@ -13,9 +13,9 @@ import (
 
 // Sync is the start of the second slot through which PostgreSQL fills a new table.
 //
-// Until PostgreSQL has a worker for that, it discards what the subscription's own slot sends, and confirms it, so
-// retention may take those entries. The entries cannot be held until the second slot is created, because with
-// copy_data = false it never is, and a publisher is not told of that option.
+// Until PostgreSQL has started a worker to fill the table, it discards and confirms the entries that the subscription's
+// own slot sends, so retention may remove those entries. The entries cannot be held until the second slot is created,
+// because with copy_data = false it never is, and a publisher is not told of that option.
 //
 // Nor is a publisher told to which subscription the table belongs. But that subscription's apply worker stands still
 // until the table has caught up. So that worker can be recognized: it streams as the same user, and does not answer
@@ -23,21 +23,22 @@ import (
 type Sync struct {
 	Table string
 	First replication.EntryID // the first entry that the table would get
-	// Slots are those of the stream that a subscription may use, each with the entry that it began with.
+	// Slots lists the stream's slots that a subscription may be using, each with the entry at which the slot began.
 	Slots map[string]replication.EntryID
 	// Replies lists the slots through which the same user is streaming, each with the time of its last feedback.
 	Replies func(context.Context) map[string]time.Time
 }
 
 const (
-	// syncReplies is how many replies show that an apply worker runs. The first may have been sent before it stopped.
+	// syncReplies is the number of replies that prove that an apply worker is running. One is not enough, because the
+	// worker may have sent it before it stopped.
 	syncReplies = 2
 	syncTimeout = (syncReplies + 2) * keepaliveInterval
 	syncPause   = keepaliveInterval / 2
 )
 
-// Check returns an error if the table may lack entries that its subscription has discarded (R4). If a slot began
-// before First, it takes up to syncTimeout.
+// Check returns an error if the table may lack entries that its subscription has discarded (R4). If a slot began before
+// First, Check takes up to syncTimeout.
 func (s Sync) Check(ctx context.Context) error {
 	var older []string
 	for slot, began := range s.Slots {

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// testDecoding writes lines for people, as PostgreSQL's plugin of that name does:
+// testDecoding writes human-readable lines, as PostgreSQL's plugin of that name does:
 //
 //	BEGIN 7
 //	table public.orders: INSERT: entry_id[bigint]:7 … customer[text]:'anna' doc[jsonb]:null
@@ -24,7 +24,7 @@ type testDecoding struct {
 	value       []byte    // scratch space
 }
 
-// testDecodingOptions are PostgreSQL's, and publication_names.
+// testDecodingOptions are the options of PostgreSQL's test_decoding, plus publication_names.
 var testDecodingOptions = []string{
 	"publication_names", "include-xids", "include-timestamp", "force-binary", "skip-empty-xacts", "only-local",
 	"include-rewrites", "stream-changes",

@@ -18,21 +18,22 @@ import (
 // Config configures an Authenticator. All fields are required unless noted otherwise.
 type Config struct {
 	Catalog  Catalog
-	Database string // this cluster's name to clients
+	Database string // the name by which clients know this cluster
 
-	// Certificates are for TLS. Nil: clients connect without TLS. rule.go says who may log in.
+	// Certificates are used for TLS. If the field is nil, clients connect without TLS. rule.go says who may log in.
 	Certificates *certs.Directory
 	// AcceptInsecure also admits the clients that a node without certificates would admit. It is for a cluster's
 	// migration to TLS.
 	AcceptInsecure bool
-	// AdmitLocalWalle admits walle from loopback without a proof, for an operator who has lost its password.
+	// AdmitLocalWalle admits the role walle from a loopback address without authentication. It is for an operator who
+	// has lost that role's password.
 	AdmitLocalWalle bool
 	// SetsPassword means that the node gives the role walle a password as soon as it can. Until then it admits no
 	// unauthenticated client.
 	SetsPassword bool
 
 	MaxConnections int
-	Reserved       int             // of MaxConnections, for superusers; may be 0
+	Reserved       int             // how many of MaxConnections are kept for superusers; may be 0
 	Timeout        time.Duration   // the time limit for a login
 	Turns          *turn.Scheduler // for TLS handshakes
 
@@ -50,7 +51,8 @@ type Catalog interface {
 	IsBlank() bool
 	// Number identifies the cluster.
 	Number() uint64
-	// Cluster looks up a name from CREATE CLUSTER or ALTER CLUSTER. self is true if it names this cluster.
+	// Cluster looks up a name from CREATE CLUSTER or ALTER CLUSTER. The result self is true if the name refers to this
+	// cluster.
 	Cluster(name string) (self, exists bool)
 	ClusterNames() []string
 }
@@ -94,7 +96,7 @@ func (a *Authenticator) Accept(conn *socket.Conn) *Pending {
 	return p
 }
 
-// endLogin notes that a login has ended, one way or the other.
+// endLogin records that a login has ended, whether it has succeeded or failed.
 func (a *Authenticator) endLogin(p *Pending) {
 	a.backlog.leave()
 	a.mu.Lock()
@@ -114,7 +116,7 @@ func (a *Authenticator) Stop() {
 	defer a.mu.Unlock()
 	a.stopping = true
 	for p := range a.pending {
-		_ = p.conn.SetReadDeadline(time.Unix(1, 0)) // it fails if the client has gone
+		_ = p.conn.SetReadDeadline(time.Unix(1, 0)) // the call fails if the client has gone
 	}
 }
 

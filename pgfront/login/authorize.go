@@ -57,8 +57,8 @@ func errNoRole(name string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.InvalidAuthorizationSpecification, "role \"%s\" does not exist", name)
 }
 
-// checkDatabase returns an error unless the client asks for this cluster. A relayed client may use any name, because
-// it uses the name that the relaying cluster has for this one.
+// checkDatabase returns an error unless the client asks for this cluster. A relayed client may use any name, because it
+// knows this cluster by the name that the relaying cluster has for it.
 func (a *Authenticator) checkDatabase(startup Startup) error {
 	name, own := startup.Database, a.cfg.Database
 	if self, _ := a.cfg.Catalog.Cluster(name); self || name == own || name == MaintenanceDatabase || startup.relayed() {

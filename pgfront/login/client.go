@@ -24,15 +24,15 @@ type Client struct {
 	// Remote means that Database names another cluster. This node has not authenticated the client, and may only
 	// relay it.
 	Remote bool
-	Role   rights.OID // 0 if Remote; the first superuser with ProofNone
+	Role   rights.OID // 0 if Remote is set; the first superuser if the proof is ProofNone
 	Proof  Proof
 
 	auth        *Authenticator
 	certificate certs.Kind // the kind of certificate that the login relied on; 0 if none
-	unwatch     func()     // nil unless OnDistrust watches it
+	unwatch     func()     // nil unless OnDistrust is watching the certificate
 	closed      bool
 
-	// These are for Review.
+	// The following fields are used by Review.
 	known    replication.EntryID // the version of the rights when the login began
 	verifier string              // with ProofPassword, the verifier that the password matched
 }
@@ -48,7 +48,7 @@ const (
 	ProofPassword    Proof = "password"
 )
 
-// Welcome adds the messages that end the login to out.
+// Welcome writes the final messages of the login to the buffer.
 func (c *Client) Welcome(out *wire.Buffer) {
 	if c.minor > 0 || len(c.unknown) > 0 { // NegotiateProtocolVersion: the client asks for more than this node knows
 		buf, mark := out.Begin('v')
@@ -68,8 +68,9 @@ func (c *Client) Refuse(reason *pgerror.Error) {
 	refuse(c.Conn, reason, !c.Remote && reason.Code != pgerrcode.CannotConnectNow)
 }
 
-// OnDistrust arranges for end to be called if the CA of the client's certificate is retired before Close. It does
-// nothing if the login did not rely on a certificate. end may be called on any goroutine, and must not block.
+// OnDistrust arranges for the given function to be called if the CA of the client's certificate is retired before
+// Close. It does nothing if the login did not rely on a certificate. The function may be called on any goroutine, and
+// must not block.
 func (c *Client) OnDistrust(end func(farewell *pgerror.Error)) {
 	if c.certificate == 0 {
 		return

@@ -26,12 +26,12 @@ func (a *Authenticator) CheckCertified(from net.Addr, role string) (*rights.Acto
 	return actor, err
 }
 
-// CheckBasic returns the role of a client without a certificate, if it may log in. role and secret are from basic
-// authentication, and are empty if the client has sent none.
+// CheckBasic returns the role of a client without a certificate, if it may log in. The parameters role and secret come
+// from basic authentication, and are empty if the client has sent none.
 func (a *Authenticator) CheckBasic(ctx context.Context, from net.Addr, withTLS bool, role, secret string) (*rights.Actor, error) {
 	startup := Startup{User: clipName(role), Database: a.cfg.Database}
 	proof, err := a.authenticateBasic(ctx, from, startup.User, secret)
-	if err == errAnonymous { // a browser asks without a name first
+	if err == errAnonymous { // a browser sends its first request without a user name
 		return nil, err
 	}
 	var actor *rights.Actor
@@ -71,7 +71,8 @@ func (a *Authenticator) authenticateBasic(ctx context.Context, from net.Addr, us
 	case user == "":
 		return "", errAnonymous
 	}
-	return ProofPassword, a.comparePassword(ctx, from, user, secret) // no password fits a role that has none
+	// If the role has no password, every password is refused.
+	return ProofPassword, a.comparePassword(ctx, from, user, secret)
 }
 
 var errAnonymous = &pgerror.Error{Code: pgerrcode.InvalidPassword,

@@ -13,7 +13,7 @@ type insecureClients struct {
 	logged map[insecureClient]struct{}
 }
 
-// insecureClient is a role on a machine: each is logged once.
+// insecureClient is a role together with the machine from which it connects. Each such pair is logged once.
 type insecureClient struct{ role, host string }
 
 // maxInsecureLogged bounds the lines in the log, and the memory for them.
@@ -41,8 +41,8 @@ func (a *Authenticator) Insecure() uint64 {
 	return a.insecure.total
 }
 
-// tolerate is given the reason for which a strict node would refuse the client, and returns it. With AcceptInsecure
-// it returns nil instead, and the login continues as on a node without certificates.
+// tolerate takes the reason why a strict node would refuse the client, and normally returns that reason. With
+// AcceptInsecure, tolerate returns nil instead, and the login continues as on a node without certificates.
 func (p *Pending) tolerate(reason error) error {
 	if !p.auth.cfg.AcceptInsecure {
 		return reason

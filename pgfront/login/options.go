@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// parseOptions reads the startup parameter options: -c name=value and --name=value, separated by spaces. A backslash
-// escapes a space.
+// parseOptions reads the startup parameter "options". Its value is a list of -c name=value and --name=value, separated
+// by spaces. A backslash escapes a space.
 func parseOptions(text string) ([]Setting, error) {
 	var list []Setting
 	words := splitWords(text)

@@ -126,7 +126,7 @@ func (p *Pending) readUntil(t time.Time) error {
 	return nil
 }
 
-// refuse sends a FATAL error. If that fails, the client has gone.
+// refuse sends a FATAL error. A failure to send it only means that the client has gone.
 func refuse(conn *socket.Conn, reason *pgerror.Error, authenticated bool) {
 	var out wire.Buffer
 	if authenticated {

@@ -63,8 +63,8 @@ func (p *Pending) authenticateUncertified(user string, binding scram.ChannelBind
 	return nil
 }
 
-// authenticateDirect authenticates a client that was not relayed. It uses the client's certificate if that is for the
-// role.
+// authenticateDirect authenticates a client that was not relayed. It uses the client's certificate if the certificate
+// was issued for that role.
 func (p *Pending) authenticateDirect(role string) error {
 	certified, complaint := p.tls.certifies(role)
 	if certified {
@@ -119,8 +119,8 @@ func errNoRelay(cause error) error {
 		WithDetail("Its certificate is not accepted: %v.", cause)
 }
 
-// certifies reports whether the client has the certificate of a role. Otherwise complaint says what is wrong with the
-// one that it has, if any.
+// certifies reports whether the client has the certificate of a role. If the client has presented an unsuitable
+// certificate, the result complaint says what is wrong with it.
 func (h *handshake) certifies(role string) (ok bool, complaint string) {
 	if len(h.PeerCertificates) == 0 {
 		return false, ""
@@ -135,10 +135,10 @@ func (h *handshake) certifies(role string) (ok bool, complaint string) {
 	return true, ""
 }
 
-// names reports whether the client's certificate names the role, whether or not it is valid. If it does, the client
-// is not asked for a password: it probably has none, and libpq would report only that instead of the certificate's
-// problem. A certificate with another name may be meant for another server, since libpq picks one up from the home
-// directory automatically.
+// names reports whether the client's certificate names the role, whether or not it is valid. If it does, the client is
+// not asked for a password: the client probably has none, and libpq would report the missing password instead of the
+// certificate's problem. A certificate with another name may be meant for another server, since libpq picks one up from
+// the home directory automatically.
 func (h *handshake) names(role string) bool { return h.PeerCertificates[0].Subject.CommonName == role }
 
 // withDetail sets the DETAIL of a wrong-password error. It returns other errors unchanged.

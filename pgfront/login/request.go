@@ -12,10 +12,11 @@ type Request struct {
 	Key  SessionKey
 }
 
-// RequestKind is the code that a Request has where a StartupMessage has the protocol version.
+// RequestKind is the code that identifies a Request. It is in the place where a StartupMessage has the protocol
+// version.
 type RequestKind uint32
 
-// Cancel is PostgreSQL's CancelRequest. With the other two, a node that shuts down ends the sessions that it relays.
+// Cancel is PostgreSQL's CancelRequest. A node that shuts down uses Leave and Stop to end the sessions that it relays.
 const (
 	Cancel RequestKind = 80877102
 	Leave  RequestKind = 1234<<16 | 7432 // end the session once nothing is under way

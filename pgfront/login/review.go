@@ -36,8 +36,9 @@ var errOutdatedLogin = pgerror.Newf(pgerrcode.AdminShutdown, "terminating connec
 	WithDetail("This node had not heard of a change of the role when the client logged in.").
 	WithHint("Connect again.")
 
-// Watch keeps a session under review until stop is called. Call it before the client is told that it has logged in.
-// began is the session's start by the time of day. end must not block.
+// Watch keeps a session under review until the returned function is called. Call Watch before the client is told that
+// it has logged in. The parameter began is the time of day at which the session started. The callback end must not
+// block.
 func (r *Review) Watch(c *Client, began time.Time, end func(farewell *pgerror.Error)) (stop func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -55,8 +56,9 @@ func (r *Review) Watch(c *Client, began time.Time, end func(farewell *pgerror.Er
 	}
 }
 
-// Note reviews the sessions against a change of roles or rights, before the change takes effect on this node. made is
-// the time of day at which the change was made. If it is zero, the change may be older than any session under review.
+// Note reviews the sessions against a change of roles or rights, before the change takes effect on this node. The
+// parameter made is the time of day of the change. If that time is zero, the change may be older than any session under
+// review.
 func (r *Review) Note(now *rights.State, made time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -64,7 +66,7 @@ func (r *Review) Note(now *rights.State, made time.Time) {
 	for c, session := range r.sessions {
 		switch {
 		case !session.began.After(made.Add(clockMargin)):
-			// The session predates this change, and so all later ones: its review is over.
+			// The session is older than this change, and therefore older than all later changes. Its review is over.
 			delete(r.sessions, c)
 		case c.isRefusedBy(now):
 			session.end(errOutdatedLogin)
@@ -72,7 +74,8 @@ func (r *Review) Note(now *rights.State, made time.Time) {
 	}
 }
 
-// isRefusedBy reports whether roles are newer than those of the client's login, and would not have admitted it.
+// isRefusedBy reports whether the given roles are newer than the roles at the client's login, and would not have
+// admitted the client.
 func (c *Client) isRefusedBy(roles *rights.State) bool {
 	if roles.Version <= c.known {
 		return false

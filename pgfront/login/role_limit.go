@@ -15,7 +15,7 @@ type roleCounts struct {
 	clients map[rights.OID]int
 }
 
-// enter counts a client, unless its role has reached its limit. As in PostgreSQL, superusers have none.
+// enter counts a client, unless its role has reached its limit. As in PostgreSQL, superusers have no limit.
 func (r *roleCounts) enter(role *rights.Role) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

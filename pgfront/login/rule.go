@@ -57,7 +57,7 @@ func (a *Authenticator) isLocalWalle(from net.Addr, user string) bool {
 var errPasswordPending = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "the database system is starting up",
 	Detail: "This node has not set the password of its --password-file yet.", Hint: "Try again, or connect to another node."}
 
-// IsStarting reports whether a login has failed because the node cannot judge it yet.
+// IsStarting reports whether a login has failed because the node is not ready to check logins yet.
 func IsStarting(err error) bool { return err == errStarting || err == errPasswordPending }
 
 func errUnknownName(user string) error {

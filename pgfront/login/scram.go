@@ -19,8 +19,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// The SASL mechanisms. The second one binds the password to the TLS connection: a third party between client and
-// node, with a certificate of its own, cannot pass it on.
+// The SASL mechanisms. The second one binds the password to the TLS connection: a third party between client and node,
+// with a certificate of its own, cannot relay the authentication.
 const (
 	mechanism     = "SCRAM-SHA-256"
 	mechanismPlus = "SCRAM-SHA-256-PLUS"
@@ -30,7 +30,7 @@ const (
 func (h *handshake) binding() scram.ChannelBinding {
 	own := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{h.certs.Certificate.Leaf}}
 	b, err := scram.NewTLSServerEndpointBinding(own)
-	if err != nil { // there is no hash for its kind of signature
+	if err != nil { // no hash is defined for the certificate's kind of signature
 		return scram.ChannelBinding{}
 	}
 	return b
@@ -81,8 +81,8 @@ func (a *Authenticator) verifierOrMock(roles *rights.State, role string) scram.S
 // mockSalt is the length of the salts in verifiers that PostgreSQL's clients and this node make.
 const mockSalt = 16
 
-// mockVerifier returns a fake verifier for a role that has none. No password matches it. Like a real verifier's, its
-// salt is stable and the same on all nodes. Nobody outside the cluster can compute the salt.
+// mockVerifier returns a fake verifier for a role that has none. No password matches it. Its salt is stable and the
+// same on all nodes, like the salt of a real verifier. Nobody outside the cluster can compute the salt.
 func (a *Authenticator) mockVerifier(role string) scram.StoredCredentials {
 	part := func(of string) []byte {
 		mac := hmac.New(sha256.New, []byte("walle mock "+of+" "+markOf(a.cfg.Catalog.Number())))
@@ -134,7 +134,8 @@ func (p *Pending) converse(role string, with *scram.ServerConversation, plus boo
 	return p.tell(&pgproto3.AuthenticationSASLFinal{Data: []byte(answer)})
 }
 
-// readInitialResponse returns the first SCRAM message of a client, which comes with the mechanism that it has chosen.
+// readInitialResponse returns the first SCRAM message of a client. That message arrives together with the name of the
+// mechanism that the client has chosen.
 func readInitialResponse(message []byte, plus bool) (string, error) {
 	fields := wire.NewBody(message)
 	chosen := string(fields.CString())
@@ -150,7 +151,7 @@ func readInitialResponse(message []byte, plus bool) (string, error) {
 	return data, nil
 }
 
-// errSCRAM returns the error for a failed SCRAM exchange. code is the error's name in RFC 5802.
+// errSCRAM returns the error for a failed SCRAM exchange. The parameter code is the error's name in RFC 5802.
 func errSCRAM(role, code string, err error) error {
 	switch code {
 	case scram.ErrInvalidProof:

@@ -11,11 +11,11 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// slots limits the number of connections, including those that have sent nothing yet. Each takes a file descriptor,
-// and the store needs some too.
+// slots limits the number of connections, including those that have sent nothing yet. Each connection takes a file
+// descriptor, and the store needs file descriptors too.
 type slots struct {
 	max      int
-	reserved int // how many of max are kept for operators
+	reserved int // how many of the slots are kept for operators
 	// overflow holds the connections without a slot. Their startup message is read only in order to refuse them with
 	// a reason, give them a reserved slot, or serve a Request.
 	overflow chan struct{}
@@ -28,8 +28,8 @@ const (
 	// operator is a user name that may use the reserved slots, even if no such role exists.
 	operator    = "postgres"
 	maxOverflow = 64
-	// shortTimeout is the time for each step of a login that is in the overflow, or while the limit of pending logins
-	// is reached.
+	// shortTimeout is the time for each step of a login if the connection is in the overflow, or if the limit of
+	// pending logins is reached.
 	shortTimeout = 2 * time.Second
 )
 
@@ -95,7 +95,7 @@ func (a *Authenticator) mayUseReserved(user string) bool {
 }
 
 // pendingLimit keeps pending logins to half of the slots. Anybody who reaches the port can open many connections and
-// send nothing, or half of a handshake. It is nil on a node without certificates, which trusts its network.
+// send nothing, or half of a handshake. The limit is nil on a node without certificates, which trusts its network.
 type pendingLimit chan struct{}
 
 func newPendingLimit(slots int) pendingLimit { return make(pendingLimit, max(1, slots/2)) }

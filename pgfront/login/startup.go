@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Codes in the place of a protocol version. See also RequestKind.
+// These codes can appear in place of a protocol version. See also RequestKind.
 const (
 	codeSSL    = 80877103
 	codeGSSENC = 80877104
@@ -32,7 +32,7 @@ type Startup struct {
 	minor     int      // the minor version of the protocol
 	unknown   []string // options of the protocol that this node does not know
 	relayedTo string   // the value of relayMark; "" if the client has come directly
-	message   []byte   // as it came, without its length
+	message   []byte   // the message as it arrived, without its length
 }
 
 // Setting is a run-time parameter as a client gives it, with its name in lower case.
@@ -58,7 +58,7 @@ func (s *Startup) RelayedTo(cluster uint64) []byte {
 var errWrongCluster = &pgerror.Error{Code: pgerrcode.CannotConnectNow,
 	Message: "this node does not belong to the cluster that the client asks for"}
 
-// readStartup reads up to the StartupMessage, and answers what comes before it.
+// readStartup reads messages up to the StartupMessage, and answers the requests that precede it.
 func (p *Pending) readStartup() (Startup, error) {
 	if err := p.begin(); err != nil {
 		return Startup{}, err
@@ -87,7 +87,7 @@ func (p *Pending) readStartup() (Startup, error) {
 	}
 }
 
-// begin sets the deadline of the login, and upgrades to TLS if the client starts with it.
+// begin sets the deadline of the login, and upgrades to TLS if the client starts with a TLS handshake.
 func (p *Pending) begin() error {
 	p.reader = wire.NewReader(p.conn)
 	p.deadline = time.Now().Add(p.auth.cfg.Timeout)
@@ -97,7 +97,8 @@ func (p *Pending) begin() error {
 	return p.startDirectTLS()
 }
 
-// parseStartup parses a StartupMessage, starting at its version field. cluster is the number of this node's cluster.
+// parseStartup parses a StartupMessage, starting at its version field. The parameter cluster is the number of this
+// node's cluster.
 func parseStartup(message []byte, cluster uint64) (Startup, error) {
 	major, minor := binary.BigEndian.Uint16(message), binary.BigEndian.Uint16(message[2:])
 	s := Startup{minor: int(minor), message: slices.Clone(message)}

@@ -21,9 +21,9 @@ import (
 // role counts once however often it fails: a team that retries an old password must not delay the others behind its
 // proxy. Clients at other addresses do not wait, so guesses cannot lock a role out.
 //
-// A client waits before it is asked for its password, so one with the right password waits too. A pause after a wrong
-// one would be useless: a guesser need not wait for the answer. All clients may have the address of a proxy, so they
-// wait side by side, and queue only when there are many.
+// A client waits before it is asked for its password, so a client with the right password waits too. A pause after a
+// wrong password would be useless: a guesser need not wait for the answer. All clients may have the address of a proxy,
+// so they wait side by side, and queue only when there are many.
 type throttle struct {
 	seed maphash.Seed
 
@@ -38,30 +38,30 @@ type origin struct {
 	role string // "" for all roles
 }
 
-// failures are those of one origin.
+// failures records the failed logins of one origin.
 type failures struct {
 	free  int          // how many failures cause no delay
 	count int          // wrong passwords for a role, or failed roles for an address
 	roles []failedRole // for an address, the roles that failed last, oldest first
 	last  time.Time
-	next  time.Time // when the next client may be asked at the earliest
+	next  time.Time // the earliest time at which the next client may be asked for its password
 }
 
 // failedRole is the last wrong password of one role at an address.
 type failedRole struct {
-	name uint64 // a hash, which takes less memory
+	name uint64 // a hash of the role's name, which takes less memory than the name
 	at   time.Time
 }
 
 const (
-	maxOrigins     = 5_000            // in each map
+	maxOrigins     = 5_000            // the limit for each of the two maps
 	forgetAfter    = time.Minute      // failures are forgotten after this long without another
-	freeForRole    = 3                // failures without a consequence
-	freeForAddress = 10               // roles that may fail without a consequence for the others
+	freeForRole    = 3                // how many failures of a role cause no delay
+	freeForAddress = 10               // how many roles may fail at an address before the other roles there are delayed
 	keptRoles      = 16               // enough to reach maxPause
 	maxQueue       = 10 * time.Second // a client that would have to wait longer is refused
-	maxRate        = 50               // how many clients of an origin are asked in a second
-	// The first pause doubles with each failure.
+	maxRate        = 50               // how many clients of an origin are asked for their passwords each second
+	// The pause starts at firstPause, and doubles with each further failure.
 	firstPause = 100 * time.Millisecond
 	maxPause   = 2 * time.Second
 )
@@ -85,7 +85,7 @@ func originsOf(addr net.Addr, role string) [2]origin {
 // role's name, so it cannot match one.
 func clipName(role string) string { return strings.Clone(role[:min(len(role), 64)]) }
 
-// turn returns when a client may try a password; ok is false if too many wait already.
+// turn returns the time at which a client may try a password. ok is false if too many clients are already waiting.
 func (t *throttle) turn(of [2]origin, now time.Time) (at time.Time, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -115,7 +115,7 @@ func (f *failures) pause() time.Duration {
 	return min(maxPause, firstPause<<min(f.count-f.free-1, 10))
 }
 
-// find returns nil if there was no failure lately.
+// find returns the recent failures of an origin, or nil if there are none.
 func (t *throttle) find(o origin, now time.Time) *failures {
 	f := t.recent[o]
 	if f == nil {
@@ -161,8 +161,8 @@ func (f *failures) countRole(role failedRole) {
 	f.count = len(f.roles)
 }
 
-// succeeded forgets the failures of a role at an address, after a successful login. The failures of the address
-// itself are kept, or the owner of one role could guess at other roles without delays.
+// succeeded forgets the failures of a role at an address, after a successful login. The failures of the address itself
+// are kept, because otherwise the owner of one role could guess at other roles without delays.
 func (t *throttle) succeeded(of [2]origin) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

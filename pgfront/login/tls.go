@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// recordHandshake is the first byte of a client that begins with TLS. No StartupMessage is long enough to
-	// begin with it.
+	// recordHandshake is the first byte that a client sends if it begins with TLS. A StartupMessage begins with its
+	// length, and is never long enough to begin with this byte.
 	recordHandshake = 0x16
 	// applicationProtocol is PostgreSQL's name among the protocols that TLS may carry.
 	applicationProtocol = "postgresql"
@@ -28,7 +28,7 @@ type handshake struct {
 	certs               *certs.Set // this node's certificates at the time of the handshake
 }
 
-// startDirectTLS upgrades to TLS if the client begins with it, without an SSLRequest.
+// startDirectTLS upgrades to TLS if the client begins with a TLS handshake, without an SSLRequest.
 func (p *Pending) startDirectTLS() error {
 	first, err := p.reader.First()
 	if err != nil || first != recordHandshake {
@@ -64,7 +64,7 @@ func (p *Pending) answerSSLRequest() error {
 	return p.startTLS(nil)
 }
 
-// startTLS performs the handshake. ahead holds the bytes of it that have already been read.
+// startTLS performs the handshake. The parameter ahead holds the bytes of the handshake that have already been read.
 func (p *Pending) startTLS(ahead []byte) error {
 	conn, set := p.conn, p.auth.cfg.Certificates.Current()
 	config := set.ServerConfig(applicationProtocol)

@@ -1,7 +1,7 @@
 // Package outbox sends a session's messages to its client in order. It owns the writing half of the connection.
 //
-// Most messages can leave at once. The reply to an append has to wait for the quorum, and so has everything
-// behind it, while the session goes on with the next statement:
+// Most messages can leave at once. The reply to an append has to wait for the quorum, and so does everything behind it,
+// while the session goes on with the next statement:
 //
 //	session      Queue(a)   Queue(b)   Send(rows)
 //	replication                  Resolve(b)   Resolve(a)

@@ -18,7 +18,7 @@ type Outbox struct {
 	conn    net.Conn
 	limit   Limits
 	running sync.WaitGroup
-	failed  atomic.Bool // see Failed. The session asks twice for each append, so it is outside of mu
+	failed  atomic.Bool // see Failed. The session reads this flag twice for each append, so mu does not guard it
 
 	mu       sync.Mutex // guards what follows
 	work     sync.Cond  // wakes the writer
@@ -33,7 +33,7 @@ type Outbox struct {
 	inFlight int               // items that are not resolved
 	resolved chan struct{}     // closed when inFlight is 0; nil unless AwaitAppends has asked for it
 	closed   bool
-	err      error         // of the connection; it sticks
+	err      error         // the connection's error; once set, it is never cleared
 	timeout  time.Duration // how long a write may make no progress; 0 is no limit
 	unsent   []byte        // the rest of a write that has timed out
 }
@@ -72,7 +72,7 @@ type Ticket struct {
 
 func (t *Ticket) ticket() *Ticket { return t }
 
-// ready is a Reply with final messages, which wait only for the replies before them.
+// ready is a Reply whose messages are final. It waits only for the replies before it.
 type ready struct {
 	Ticket
 	messages []byte
@@ -90,7 +90,7 @@ func New(conn net.Conn, limit Limits) *Outbox {
 	return o
 }
 
-// Send adds whole messages. The caller may use the slice again.
+// Send adds whole messages. The caller may reuse the slice afterwards.
 func (o *Outbox) Send(messages []byte) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -124,7 +124,7 @@ func (o *Outbox) Queue(r Reply) error {
 }
 
 func (o *Outbox) addLocked(r Reply) {
-	if o.head > len(o.items)/2 { // most of the slice is gone
+	if o.head > len(o.items)/2 { // more than half of the slice has already been sent
 		o.items = o.items[:copy(o.items, o.items[o.head:])]
 		o.head = 0
 	}
@@ -162,7 +162,7 @@ func (o *Outbox) resolveLocked(t *Ticket, err error) {
 	if err != nil {
 		o.failed.Store(true)
 	}
-	if !t.waits { // it is not queued yet
+	if !t.waits { // the reply has not been queued yet
 		return
 	}
 	t.waits = false
@@ -176,13 +176,13 @@ func (o *Outbox) resolveLocked(t *Ticket, err error) {
 	}
 }
 
-// Failed reports whether an append has failed, or SetFailed has said so, since SetFailed(false).
+// Failed reports whether an append has failed, or SetFailed(true) was called, since the last call of SetFailed(false).
 func (o *Outbox) Failed() bool { return o.failed.Load() }
 
 // SetFailed sets what Failed reports.
 func (o *Outbox) SetFailed(failed bool) { o.failed.Store(failed) }
 
-// Abandon resolves all replies that wait, without the outcomes of their appends.
+// Abandon resolves all waiting replies, although the outcomes of their appends are not known.
 func (o *Outbox) Abandon() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -212,8 +212,7 @@ func (o *Outbox) AwaitAppends(ctx context.Context) error {
 	}
 }
 
-// Notify sends whole messages as soon as possible, ahead of what waits. Any
-// goroutine may call it.
+// Notify sends whole messages as soon as possible, ahead of the queued messages. Any goroutine may call it.
 func (o *Outbox) Notify(messages []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -224,8 +223,8 @@ func (o *Outbox) Notify(messages []byte) {
 	o.work.Signal()
 }
 
-// NotifyLatest is Notify for a message that replaces an earlier one with the same key, if that was not
-// sent. So a client that does not read costs one message a key.
+// NotifyLatest is like Notify, but the message replaces an earlier unsent message with the same key. So for a client
+// that does not read, the outbox holds at most one message for each key.
 func (o *Outbox) NotifyLatest(key string, message []byte) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -256,8 +255,8 @@ func (o *Outbox) HoldLatest(held bool) {
 	}
 }
 
-// Close waits until all replies are resolved, sends them, and stops the writer. If broken is not nil, nothing more is
-// sent.
+// Close waits until all replies are resolved, sends them, and stops the writer. If the given error is not nil, nothing
+// more is sent.
 func (o *Outbox) Close(broken error) {
 	o.mu.Lock()
 	o.closed = true
@@ -298,12 +297,12 @@ func (o *Outbox) write() {
 	o.notFull.Broadcast()
 }
 
-// collectLocked moves what can be sent now to out, unless a write is under way.
+// collectLocked moves the messages that can be sent now into the given buffer, unless a write is under way.
 func (o *Outbox) collectLocked(out *wire.Buffer) {
 	if o.writing {
 		return
 	}
-	if len(o.urgent) > 0 { // an idle writer must not take its large buffer back
+	if len(o.urgent) > 0 { // without this check, Raw would make an idle writer take its large buffer back
 		out.Raw(o.urgent)
 		o.urgent = o.urgent[:0]
 	}
@@ -350,8 +349,8 @@ func (o *Outbox) writeLocked(messages []byte) {
 // because the wait costs only the connection.
 const farewellTimeout = 30 * time.Second
 
-// SendFarewell sends a client that was too slow the rest of the unfinished message, and then the reason of
-// its disconnection. It reports whether the socket has taken both.
+// SendFarewell is for a client that was too slow. It sends the rest of the unfinished message, and then the reason for
+// the disconnection. It reports whether the socket has taken both.
 func (o *Outbox) SendFarewell(why []byte) bool {
 	if o.conn.SetWriteDeadline(time.Now().Add(farewellTimeout)) != nil {
 		return false

@@ -13,8 +13,8 @@ import (
 type Log interface {
 	// Confirm returns bounds that a majority has confirmed.
 	Confirm(ctx context.Context) (engine.Bounds, error)
-	// Await waits until an entry beyond after is committed, and returns the last committed entry. At the deadline it
-	// returns after.
+	// Await waits until an entry beyond the given one is committed, and returns the last committed entry. If the
+	// deadline passes first, it returns the entry that it was given.
 	Await(ctx context.Context, after replication.EntryID, deadline time.Time) (replication.EntryID, error)
 	// Scan returns the wanted entries in a range of committed ones.
 	Scan(from, to replication.EntryID) (engine.Scanner, error)
@@ -35,7 +35,7 @@ type Selection uint8
 
 const (
 	Everything Selection = iota
-	SomeKeys             // those that Log.Scan returns
+	SomeKeys             // the entries that Log.Scan returns
 	Nothing              // only the position moves
 )
 
@@ -43,8 +43,9 @@ const (
 type Request struct {
 	After      Position // the caller has already checked After.Stream
 	FromOldest bool     // After.Entry is 0, but the page begins at the oldest entry that is kept
-	Checked    bool     // After is the end of the session's previous page, and no recovery is known since
-	Selection  Selection
+	// The position in After is the end of the session's previous page, and no recovery is known to have happened since.
+	Checked   bool
+	Selection Selection
 
 	Until      replication.EntryID // the page ends with this entry at the latest
 	MaxBytes   int64               // the page ends with the entry that reaches this size

@@ -32,7 +32,7 @@ type Page struct {
 	at      Position            // all wanted entries up to here have been returned
 	checked Position            // the highest position known to be in the history of req.After (rule 4)
 	commit  replication.EntryID // the highest entry known to be committed
-	isTail  bool                // a majority has confirmed that commit is the last entry
+	isTail  bool                // a majority has confirmed that the field commit is the stream's last entry
 	bytes   int64               // the size of the entries returned so far
 
 	opened    time.Time
@@ -40,13 +40,13 @@ type Page struct {
 	heard     time.Time // when the page last learned of the commit
 	hasWaited bool      // the wait is over
 
-	scan   engine.Scanner // reads the entries after at; nil between scans
-	scanTo Position       // where scan ends
+	scan   engine.Scanner // reads the entries that follow p.at; nil between scans
+	scanTo Position       // the position at which the current scan ends
 	ahead  []replication.Entry
 	err    error
 }
 
-// Open checks the position of a request, unless that is Checked. It fails with Diverged, or with engine.KindTrimmed.
+// Open checks the position of a request, unless req.Checked is set. It fails with Diverged, or with engine.KindTrimmed.
 func Open(ctx context.Context, log Log, req Request) (*Page, error) {
 	p := &Page{log: log, req: req, at: req.After, commit: req.After.Entry, hasWaited: req.Wait == 0}
 	if !req.Checked {
@@ -76,7 +76,7 @@ func (p *Page) check(ctx context.Context) error {
 	case p.at.Term != 0:
 		return p.compareTerm(ctx, p.at)
 	case p.at.Entry == p.commit && p.at.Entry >= b.First:
-		// Fetch the position's term now, since no later entry may come to supply one.
+		// Fetch the position's term now, because the page may end without a later entry that would supply a term.
 		p.at.Term, err = p.termIfKept(ctx, p.at.Entry)
 	}
 	return err
@@ -257,7 +257,7 @@ func (p *Page) Ahead() []replication.Entry  { return p.ahead }
 func (p *Page) Commit() replication.EntryID { return p.commit }
 func (p *Page) Err() error                  { return p.err }
 
-// Close frees the memory of the entries. The page still tells where it has ended.
+// Close frees the memory of the entries. Position can still be called afterwards.
 func (p *Page) Close() error {
 	scan := p.scan
 	if scan == nil {
@@ -273,7 +273,7 @@ func (p *Page) Position() Position { return p.at }
 // Bytes is the size of the entries so far.
 func (p *Page) Bytes() int64 { return p.bytes }
 
-// IsFull reports whether the page has reached its size, or its last entry.
+// IsFull reports whether the page has reached its size limit, or the last entry that it may contain.
 func (p *Page) IsFull() bool { return p.bytes >= p.req.MaxBytes || p.at.Entry >= p.req.Until }
 
 // MaybeTail returns the stream's last entry, if a majority has confirmed it.

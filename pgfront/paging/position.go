@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Position names an entry, or with Entry 0 the beginning of a stream. Its text is "entry:term:stream", as in the packages
-// for Python and TypeScript.
+// Position names an entry. If Entry is 0, it names the beginning of a stream. Its text is "entry:term:stream", as in
+// the packages for Python and TypeScript.
 type Position struct {
 	Entry  replication.EntryID
 	Term   replication.Term // 0 matches any
@@ -40,7 +40,7 @@ func (p Position) String() string { return string(new(Formatter).Append(nil, p))
 // Formatter writes the positions of many entries, most of which differ only in their ids.
 type Formatter struct {
 	last   Position
-	suffix []byte // the text of last's term and stream
+	suffix []byte // the text of the term and the stream in the field last
 }
 
 // Append appends the text of a position.

@@ -1,5 +1,5 @@
-// Package password turns passwords into SCRAM-SHA-256 verifiers, and reads them. A verifier
-// is enough to check a password, but not to log in with. Only verifiers are stored.
+// Package password turns passwords into SCRAM-SHA-256 verifiers, and parses verifiers. A verifier is enough to check a
+// password, but not to log in with. Only verifiers are stored.
 //
 // To test it: go test ./pgfront/password
 package password
@@ -16,13 +16,13 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// Iterations and the length of the salt are PostgreSQL's.
+// The number of iterations and the length of the salt are the same as in PostgreSQL.
 const (
 	Iterations = 4096
 	saltBytes  = 16
 )
 
-// format is PostgreSQL's for a verifier: SCRAM-SHA-256$iterations:salt$stored key:server key.
+// format matches PostgreSQL's format of a verifier: SCRAM-SHA-256$iterations:salt$stored key:server key.
 var format = regexp.MustCompile(`^SCRAM-SHA-256\$([0-9]{1,9}):([A-Za-z0-9+/]+=*)\$([A-Za-z0-9+/]{43}=):([A-Za-z0-9+/]{43}=)$`)
 
 // Verifier returns the verifier of a password, with a new salt.
@@ -52,7 +52,8 @@ func derive(password string, factors scram.KeyFactors) (scram.StoredCredentials,
 // MaxIterations bounds the work of Matches. A role can give itself a verifier with any number of iterations.
 const MaxIterations = 100_000
 
-// Matches reports whether a verifier is that of a password. It is false if the verifier has more than MaxIterations.
+// Matches reports whether a password matches a verifier. It returns false if the verifier has more than MaxIterations
+// iterations.
 func Matches(verifier scram.StoredCredentials, password string) bool {
 	if verifier.Iters > MaxIterations {
 		return false
@@ -61,7 +62,7 @@ func Matches(verifier scram.StoredCredentials, password string) bool {
 	return err == nil && hmac.Equal(derived.StoredKey, verifier.StoredKey)
 }
 
-// Parse reads a verifier; ok is false if the text is none.
+// Parse reads a verifier. ok is false if the text is not a verifier.
 func Parse(text string) (c scram.StoredCredentials, ok bool) {
 	m := format.FindStringSubmatch(text)
 	if m == nil {
@@ -82,8 +83,8 @@ func Parse(text string) (c scram.StoredCredentials, ok bool) {
 	return scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(keys[0]), Iters: iterations}, StoredKey: keys[1], ServerKey: keys[2]}, true
 }
 
-// IsEmpty reports whether a text is the empty password, or a verifier of it. \password of psql sends such a verifier if
-// its user types nothing.
+// IsEmpty reports whether a text is the empty password, or a verifier of the empty password. psql's command \password
+// sends such a verifier if its user types nothing.
 func IsEmpty(text string) bool {
 	verifier, ok := Parse(text)
 	return text == "" || (ok && Matches(verifier, ""))

@@ -13,7 +13,8 @@ import (
 // differences, which rule out using a library's implementation: characters are checked before the normalization and
 // not after it, and a password that fails the check is used as it is.
 //
-// The result differs from theirs only after more than 30 combining marks in a row, where package norm starts anew.
+// The result differs from PostgreSQL's only after more than 30 combining marks in a row, where package norm starts
+// anew.
 func Prepare(password string) string {
 	mapped := []rune(strings.Map(mapRune, password))
 	if !utf8.ValidString(password) || len(mapped) == 0 ||

@@ -21,9 +21,9 @@ import (
 // copy a stream. COPY walle.restore accepts the same rows.
 //
 // The first row is a header. Its id is that of the last trimmed entry, or 0. Its data holds the stream's column
-// definitions, if any. Its term is the highest term of any claim so far. It is the only row with the stream's id,
-// which lets a backup notice that the name now means another stream. The remaining rows are the stream's entries,
-// starting at first.
+// definitions, if any. Its term is the highest term of any claim so far. It is the only row with the stream's id, which
+// lets a backup notice that the name now means another stream. The remaining rows are the stream's entries, starting at
+// the id in the argument first.
 type backupRelation struct {
 	stream *Stream
 	first  int64
@@ -100,7 +100,7 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 		return nil, err
 	}
 	rows := &backupRows{client: rd.Client, ahead: []replication.Entry{base}, scan: scan, stream: d.ID, permit: v.found.permit()}
-	// Only now that the scan's end is fixed, so the columns cover every entry.
+	// Read the columns only now that the scan's end is fixed, so that they cover every entry.
 	if rows.columns, err = rd.columnsForBackup(ctx, *d); err != nil {
 		return nil, cmp.Or(err, scan.Close())
 	}
@@ -132,7 +132,7 @@ func (r *backupRelation) base(ctx context.Context, e *engine.Engine, d *state.De
 		return base, err
 	}
 	evicted := r.local && base.ID <= d.Extent().Last.ID
-	if pin.Confirmed && !evicted { // the node may have heard of a failed trim since the pin
+	if pin.Confirmed && !evicted { // since the pin was made, the node may have heard of a failed trim
 		if err := e.Ends.ConfirmTrim(ctx, engine.Target{Stream: d.ID, Config: d.Config}, base.ID+1); err != nil {
 			return base, err
 		}

@@ -17,19 +17,20 @@ import (
 // run on another goroutine. It is not safe for concurrent use.
 type entryDecoder struct {
 	columns    []bool               // as in relation.ScanSpec
-	width      int                  // of a row
+	width      int                  // the number of columns in a row
 	header     bool                 // the query uses entry_id, term or appended_at
 	bytes      bool                 // the query uses the column data of a stream of bytes
 	prefilters []relation.Prefilter // on the entry itself
 
-	// Declared columns are decoded in two steps. tested decodes the columns that the tests need. For the rows that
-	// pass, others decodes the rest of the columns that the query uses. A decoder without columns is nil.
+	// Declared columns are decoded in two steps. First the decoder in the field tested decodes the columns that the
+	// tests need. Then, for the rows that pass, the decoder in the field others decodes the remaining columns that the
+	// query uses. Either decoder is nil if it has no columns to decode.
 	tests          []relation.Prefilter
 	tested, others *rowcodec.Decoder
-	pooled         *decoderParts // backs tests, tested and others; nil for a stream of bytes
+	pooled         *decoderParts // holds the memory of the fields tests, tested and others; nil for a stream of bytes
 
 	buffer relation.BatchBuffer
-	data   [][]byte // of each row's entry
+	data   [][]byte // the data of each row's entry
 }
 
 // decoderParts is the memory of an entryDecoder, which is pooled for reuse by later scans.

@@ -25,7 +25,8 @@ func ErrColumnsChanged(stream string) error {
 		WithHint("Run the statement again.")
 }
 
-// errNotARow is the error for an entry whose checksum is right, but that cannot be decoded. Only a restore can append one.
+// errNotARow is the error for an entry whose checksum is right, but that cannot be decoded. Only a restore can append
+// such an entry.
 func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.DataCorrupted, "entry %d of stream \"%s\" does not fit the stream's columns",
 		uint64(id), stream).WithDetail("Cause: %v.", cause)
@@ -36,8 +37,8 @@ type Overtaken struct{ error }
 
 func (e Overtaken) Unwrap() error { return e.error }
 
-// MustHaveLog returns an error if the current transaction has created the table, which then has no log yet. verb
-// names the operation, for the message.
+// MustHaveLog returns an error if the current transaction has created the table, which then has no log yet. The
+// parameter verb names the operation, for the message.
 func (r *Stream) MustHaveLog(verb string) error {
 	if !r.isNew() {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// Candidates is relation.Log's. It leaves errors to the scan.
+// Candidates implements relation.Log. It ignores errors, which the scan will report.
 func (v *streamView) Candidates(ctx context.Context, spec relation.ScanSpec, spans []relation.Span) (count int64) {
 	r := v.found
 	req, asked := v.keptOf(ctx, spec, spans)
@@ -35,8 +35,8 @@ func (v *streamView) Candidates(ctx context.Context, spec relation.ScanSpec, spa
 	return count
 }
 
-// keptOf returns the entries that a scan of some spans would read without any index, and a request for their hull. It
-// returns none after an error.
+// keptOf returns the entries that a scan of the given spans would read without any index, and a request for the
+// smallest range that contains them. After an error it returns no entries.
 func (v *streamView) keptOf(ctx context.Context, spec relation.ScanSpec, spans []relation.Span) (req engine.ReadRequest, _ relation.Spans) {
 	if v.pin == nil || v.failure != nil {
 		return req, nil
@@ -51,7 +51,7 @@ func (v *streamView) keptOf(ctx context.Context, spec relation.ScanSpec, spans [
 	return req, asked.Intersect(relation.Spans{{From: int64(req.From), To: cmp.Or(int64(req.To), kept.To)}})
 }
 
-// Reach is relation.Log's. It leaves errors to the scan.
+// Reach implements relation.Log. It ignores errors, which the scan will report.
 func (v *streamView) Reach(ctx context.Context, spec relation.ScanSpec, spans []relation.Span, first relation.First) relation.Reach {
 	r := v.found
 	req, asked := v.keptOf(ctx, spec, spans)
@@ -66,7 +66,8 @@ func (v *streamView) Reach(ctx context.Context, spec relation.ScanSpec, spans []
 	return &index.Reach{Type: first.Index.Type, Ranks: ranks}
 }
 
-// EntrySize is relation.Log's. It takes the mean of the last few entries, once for each planned statement.
+// EntrySize implements relation.Log. It returns the mean size of the last few entries, which it measures once for each
+// planned statement.
 func (v *streamView) EntrySize(ctx context.Context) int {
 	const sampleEntries, sampleBytes, sampleTime = 8, 16 << 10, time.Second
 	if v.entrySize > 0 || v.pin == nil || v.failure != nil || v.isNew() {

@@ -9,7 +9,8 @@ import (
 
 type fetchDeadlineKey struct{}
 
-// WithFetchDeadline returns the context of a FETCH that waits for the rows of tails until a deadline. Zero is no limit.
+// WithFetchDeadline returns the context for a FETCH that waits for the rows of tails until a deadline. A zero deadline
+// means no limit.
 func WithFetchDeadline(ctx context.Context, deadline time.Time) context.Context {
 	return context.WithValue(ctx, fetchDeadlineKey{}, deadline)
 }
@@ -24,11 +25,11 @@ func FetchDeadline(ctx context.Context) time.Time {
 // entries that already exist, because its client treats a short result as the end of the stream. But it must not keep
 // reading entries that arrive later.
 type fetchEnd struct {
-	deadline time.Time // of that FETCH
+	deadline time.Time // the deadline of that FETCH
 	commit   replication.EntryID
 }
 
-// isPassed reports whether a tail that has read up to last has to pause.
+// isPassed reports whether a tail that has read up to the given entry has to pause.
 func (e *fetchEnd) isPassed(ctx context.Context, r *Stream, last replication.EntryID) bool {
 	deadline := FetchDeadline(ctx)
 	if deadline.IsZero() || time.Now().Before(deadline) {

@@ -13,10 +13,11 @@ import (
 type KeptPin struct {
 	*engine.Pin
 	pinKey
-	Name   string
-	Open   bool                // some read had no upper bound within the pin, so later entries would change its result
-	Seen   replication.EntryID // if Open, where that read ended. It is below Commit after a CLAIM has advanced the pin
-	paused int                 // how many tails have paused at the end of the stream: see pinnedTail
+	Name string
+	Open bool // some read had no upper bound within the pin, so later entries would change its result
+	// If Open is set, where that read ended. It is below Commit after a CLAIM has advanced the pin.
+	Seen   replication.EntryID
+	paused int // how many tails have paused at the end of the stream: see pinnedTail
 }
 
 // pinKey identifies a pin within a transaction. Local reads get separate pins, since they also see uncommitted
@@ -27,9 +28,9 @@ type pinKey struct {
 	Tail   bool // the pin limits no read; it only records how far a SERIALIZABLE transaction's tails have read
 }
 
-// noteRead records a read of a range of entries, which sees the stream up to commit. After a CLAIM has advanced the
-// pin, a read may fetch the new entries. But noteRead refuses a read that spans the old end. Such a read may repeat
-// an earlier one, and it could not be both repeatable and complete.
+// noteRead records a read of a range of entries. The parameter commit is the last entry that the read can see. After a
+// CLAIM has advanced the pin, a read may fetch the new entries. But noteRead refuses a read that spans the old end.
+// Such a read may repeat an earlier one, and it could not be both repeatable and complete.
 func (p *KeptPin) noteRead(entries relation.Span, commit replication.EntryID) error {
 	if seen := int64(p.Seen); p.Open && entries.From <= seen && min(entries.To, int64(commit)) > seen {
 		return p.ErrGrown(commit)
@@ -61,7 +62,8 @@ func (p *KeptPin) Explain(err error) error {
 	return err
 }
 
-// ErrGrown is the error for a transaction that relies on the end of p, whose stream now ends at tail.
+// ErrGrown returns the error for a transaction that relies on the stream ending where p ends, although the stream has
+// grown. The parameter tail is the stream's new end.
 func (p *KeptPin) ErrGrown(tail replication.EntryID) error {
 	return &engine.Error{Op: "append", Stream: p.stream, Name: p.Name, Kind: engine.KindChanged, Tail: tail}
 }

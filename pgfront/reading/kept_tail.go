@@ -47,7 +47,7 @@ func (r *Stream) pinTail(ctx context.Context, entries relation.Span) (*KeptPin, 
 type pinnedTail struct {
 	relation.Rows
 	pin    *KeptPin
-	skips  bool // it begins beyond the pin, and leaves entries unseen
+	skips  bool // the tail begins beyond the pin, so it leaves some entries unseen
 	paused bool
 }
 

@@ -54,7 +54,7 @@ func (r *Stream) seekVersions(ctx context.Context, req *engine.ReadRequest, spec
 	}
 	stored := StoredKeys(r.desc.Schema, spec.Keys[0].Values)
 	b := req.Pin.Bounds
-	// A read that asks for trimmed entries fails, whatever their versions are.
+	// A read that asks for trimmed entries must fail whatever their versions are, so it is not narrowed.
 	if len(stored) != 1 || (req.From != 0 && req.From < b.First) {
 		return nil
 	}
@@ -105,8 +105,9 @@ func storedValues(c *state.Column, values []query.Value) (stored [][]byte) {
 	return stored
 }
 
-// WantedKeys returns the key values to which a scan is restricted. ok is false if the scan is not restricted to a
-// key. stored is the schema of the rows, and planned is the schema that the scan was planned with. They may differ.
+// WantedKeys returns the key values to which a scan is restricted. ok is false if the scan is not restricted to a key.
+// The first schema is the one with which the rows are stored, and the second is the one with which the scan was
+// planned. The two may differ.
 func WantedKeys(stored, planned *state.Schema, spec *relation.ScanSpec) (wanted []state.KeyValue, ok bool) {
 	if len(spec.Keys) > 0 {
 		for _, key := range StoredKeys(planned, spec.Keys[0].Values) {

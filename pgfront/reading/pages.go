@@ -29,7 +29,7 @@ import (
 // confirms the stream with a majority only once.
 type streamPages struct {
 	reader  *Reader
-	planned state.Desc // only a name if the session found no stream
+	planned state.Desc // holds only a name if the session found no stream
 	desc    *relation.Desc
 
 	confirmed *confirmedStream // nil before the first page
@@ -51,11 +51,11 @@ type pageEnd struct {
 	recovered replication.ConfigNumber
 }
 
-// columnBytes is what each column of an entry counts for max_bytes, besides its data.
+// columnBytes is how many bytes each column of an entry counts toward max_bytes, in addition to the entry's data.
 const columnBytes = 32
 
-// Pages returns the relation behind walle.read() for a stream. desc describes the stream itself. Pages modifies and
-// keeps it.
+// Pages returns the relation behind walle.read() for a stream. The parameter desc describes the stream itself. Pages
+// modifies desc, and keeps a reference to it.
 func (rd *Reader) Pages(planned state.Desc, desc *relation.Desc) relation.Pages {
 	desc.Columns = slices.Concat(desc.Columns, relation.PageColumns)
 	desc.EntryID, desc.AppendedAt, desc.Key = -1, -1, nil
@@ -188,8 +188,8 @@ func (p *streamPages) confirm(ctx context.Context) (confirmedStream, error) {
 	}
 }
 
-// admit checks the role's rights, and then that the stream matches the position and the plan. A role without any
-// right on the stream is told that it exists only if the position contains the stream's fingerprint, which proves
+// admit checks the role's rights, and then that the stream matches the position and the plan. A role without any right
+// on the stream is told that the stream exists only if the position contains the stream's fingerprint, which proves
 // that the role already knew of it.
 func (p *streamPages) admit(d *state.Desc, exists bool, after paging.Position) error {
 	role, name := p.reader.Access, p.planned.Name
@@ -233,7 +233,7 @@ func parsePosition(text query.Value) (paging.Position, error) {
 	return position, nil
 }
 
-// parseKeys converts texts to the type of a stream's key. texts may be nil.
+// parseKeys converts texts to the type of a stream's key. The array of texts may be nil.
 func parseKeys(r *Stream, texts *datum.Array, codec *datum.Codec) (keys []query.Value, err error) {
 	switch {
 	case texts == nil || len(texts.Elems) == 0:
@@ -255,7 +255,7 @@ func parseKeys(r *Stream, texts *datum.Array, codec *datum.Codec) (keys []query.
 	return keys, nil
 }
 
-// exactKeys is StoredKeys without the numbers that the column would round to another key.
+// exactKeys is like StoredKeys, but omits each number that the column would round to a different key.
 func exactKeys(r *Stream, keys []query.Value) [][]byte {
 	if c := &r.rel.Columns[r.rel.Key.Column]; c.Type == datum.NumericOID {
 		keys = slices.DeleteFunc(slices.Clone(keys), func(key query.Value) bool {

@@ -21,7 +21,7 @@ type pageLog struct {
 	node       *Node
 	stream     *Stream
 	permit     access.Permit
-	keys       [][]byte // as they are stored; nil for all entries
+	keys       [][]byte // the wanted keys in their stored form; nil selects all entries
 	continuous bool     // the call keeps the columns with which it began, as a tail does
 
 	// confirmed is the statement's confirmation; nil if the page continues without one, or has begun to wait.
@@ -48,8 +48,8 @@ func (l *pageLog) Confirm(ctx context.Context) (engine.Bounds, error) {
 	return b, l.confirmUnchanged(ctx, l.waitBegan)
 }
 
-// confirmUnchanged is checkUnchanged with a catalog that includes every change made before since, on any node. All
-// idle readers of this node share one request to the catalog.
+// confirmUnchanged is like checkUnchanged, but uses a catalog that includes every change that any node made before the
+// given time. All idle readers of this node share one request to the catalog.
 func (l *pageLog) confirmUnchanged(ctx context.Context, since time.Time) error {
 	shared := &l.reader.pagesAsked
 	if last := shared.Load(); last != nil && last.After(since) {
@@ -141,7 +141,7 @@ func (l *pageLog) Scan(from, to replication.EntryID) (engine.Scanner, error) {
 	case l.keys != nil:
 		return l.node.Keys.ReadWithin(keys.Request{ReadRequest: req, Column: l.stream.desc.Schema.Key - 1, Keys: l.keys}, bounds), nil
 	}
-	req.Follow = l.continuous // for the smaller pages of a tail
+	req.Follow = l.continuous // a following read gets the smaller pages of a tail
 	return l.node.Engine.ReadWithin(req, bounds), nil
 }
 
@@ -175,7 +175,7 @@ func (l *pageLog) request(from, to replication.EntryID) engine.ReadRequest {
 	return l.stream.request(relation.ScanSpec{Entries: relation.Span{From: int64(from), To: int64(to)}}, pin)
 }
 
-// explain names the stream in an error of package paging.
+// explain adds the stream's name to an error of package paging.
 func (l *pageLog) explain(err error) error {
 	if failure, ok := err.(*engine.Error); ok && failure.Kind == engine.KindTrimmed {
 		named := *failure
@@ -185,7 +185,7 @@ func (l *pageLog) explain(err error) error {
 	return err
 }
 
-// latestBounds returns bounds with all that was acknowledged on any node before the call.
+// latestBounds returns bounds that include every entry acknowledged on any node before the call.
 func latestBounds(ctx context.Context, rd *Reader, d *state.Desc) (engine.Bounds, error) {
 	rd.Turns.Pause()
 	if err := rd.gathered(ctx, d.ID); err != nil {

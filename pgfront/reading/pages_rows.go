@@ -24,7 +24,8 @@ type pageRows struct {
 	extra   int    // the index of the first of relation.PageColumns
 	release func() // stops counting the session as a follower; nil if the page does not wait
 
-	at         paging.Position // the position of the last row. page is ahead of it while entries has rows left
+	// The position of the last row. The page is ahead of this position while the field entries has rows left.
+	at         paging.Position
 	hasEntries bool
 	closed     bool
 	formatter  paging.Formatter
@@ -94,9 +95,9 @@ func (r *pageRows) Next(ctx context.Context) bool {
 	return r.err == nil
 }
 
-// leavesToNextPage reports whether a failure should just end the page, and be left for the next call to find. Failing
-// now would lose the rows already read, because most drivers discard the rows of a failed statement. And after a
-// change of the stream the error may mislead: a drop looks like a revoked right.
+// leavesToNextPage reports whether a failure should just end the page, so that the next call runs into the failure.
+// Failing now would lose the rows already read, because most drivers discard the rows of a failed statement. And after
+// a change of the stream the error may mislead: a drop looks like a revoked right.
 func (r *pageRows) leavesToNextPage(failure error) bool {
 	return (r.hasEntries && !r.spec.Continuous) || failure == paging.ErrChanged ||
 		engine.KindOf(failure) == engine.KindRecovered || r.log.checkUnchanged() != nil

@@ -29,8 +29,8 @@ func (rd *Reader) newPinner() *pinner {
 // hostTimeout is how long a read waits for a member to learn of a newly created stream.
 const hostTimeout = 2 * time.Second
 
-// pin gives each view its stream and a pin. This node's catalog may lag, so a name may turn out to mean a different
-// stream than the planned one. The plan still works if that stream has the same columns.
+// pin finds the stream of each view, and pins that stream. This node's catalog may lag, so a name may turn out to mean
+// a different stream than the planned one. The plan still works if that stream has the same columns.
 //
 // The names are compared after the streams' ends are known. Otherwise:
 //
@@ -58,10 +58,10 @@ func (p *pinner) pin(ctx context.Context, views []*streamView) error {
 	}
 }
 
-// meant returns the stream that now has r's name, which is usually r itself. If ask is set, it refreshes the catalog
-// first, because only a fresh catalog can explain why the members have no replica of r.
+// meant returns the stream that now has r's name, which is usually r itself. If the parameter ask is true, meant
+// refreshes the catalog first, because only a fresh catalog can explain why the members have no replica of r.
 func (r *Stream) meant(ctx context.Context, ask bool) (_ *Stream, err error) {
-	if r.reader.Buffer.IsDrafted(r.desc.ID) { // the transaction fails if another one changes the table
+	if r.reader.Buffer.IsDrafted(r.desc.ID) { // the transaction fails if another transaction changes the table
 		return r, nil
 	}
 	c := r.reader.Catalog
@@ -79,7 +79,8 @@ func (r *Stream) meant(ctx context.Context, ask bool) (_ *Stream, err error) {
 	case now.ID != r.desc.ID && !now.Schema.Equal(r.desc.Schema):
 		return nil, ErrColumnsChanged(r.desc.Name)
 	}
-	now.Schema, now.Mark = r.desc.Schema, r.desc.Mark // the columns of the plan: more may have been added
+	// Keep the columns that the plan was made with, although the stream may have gained more since.
+	now.Schema, now.Mark = r.desc.Schema, r.desc.Mark
 	other := r.reader.Stream(now)
 	return other, other.Authorize()
 }
@@ -104,7 +105,7 @@ func (p *pinner) pinFound(ctx context.Context, views []*streamView) error {
 
 func (p *pinner) take(ctx context.Context, views []*streamView) (_ []*engine.Pin, err error) {
 	all, local := p.reader.Engine.Pins, p.reader.Settings.ReadsLocal()
-	var one [1]state.Desc // on the heap, it would be the largest allocation of a look-up
+	var one [1]state.Desc // keep this array off the heap, where it would be the largest allocation of a look-up
 	pins, streams := make([]*engine.Pin, len(views)), one[:]
 	if len(views) != 1 {
 		streams = make([]state.Desc, len(views))

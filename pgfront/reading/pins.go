@@ -23,7 +23,7 @@ type Pins struct {
 	charge   memory.Charge
 
 	cut    *cut.Cut
-	pinner *pinner // of the statement that is adding pins
+	pinner *pinner // the pinner of the statement that is adding pins
 }
 
 // pinBytes is about the memory of a kept pin.
@@ -59,7 +59,7 @@ func (ps *Pins) lacking(views []*streamView) []*streamView {
 	return slices.DeleteFunc(slices.Clone(views), func(v *streamView) bool { return ps.byKey[ps.keyOf(v)] != nil })
 }
 
-// pin gives the views of a statement the transaction's pins, and makes those that are missing.
+// pin assigns the transaction's pins to the views of a statement, and creates the pins that are missing.
 func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
 	ps.pinner = ps.newPinner()
 	if err := ps.advanceCut(ctx, views); err != nil {
@@ -79,7 +79,7 @@ func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
 }
 
 // newPinner returns the pinner for a statement. Even the transaction's first pin must be confirmed by other nodes. If
-// it lagged, a stream that is pinned later would have to lag equally, and could hide the session's own writes.
+// that pin lagged, a stream that is pinned later would have to lag equally, and could hide the session's own writes.
 func (ps *Pins) newPinner() *pinner {
 	p := ps.reader.newPinner()
 	if p.exact = ps.reader.Settings.Isolation() == settings.Serializable; !p.exact {
@@ -114,7 +114,8 @@ func (ps *Pins) pinLacking(ctx context.Context, views []*streamView) error {
 		if err := ps.ask(ctx, views, added); err != nil {
 			return err
 		}
-		if added = ps.lacking(views); len(added) == 0 || rd.Settings.ReadsLocal() { // a name may mean a pinned stream by now
+		// By now, a name may refer to a stream that is already pinned.
+		if added = ps.lacking(views); len(added) == 0 || rd.Settings.ReadsLocal() {
 			return nil
 		}
 		unfit := ps.cut.Fit(ctx, pinsOf(added), ps.least)
@@ -131,9 +132,10 @@ func (ps *Pins) pinLacking(ctx context.Context, views []*streamView) error {
 	}
 }
 
-// ask pins the views in added at their streams' current ends. views lists all views of the statement.
+// ask pins some views at their streams' current ends. The parameter added lists those views, and the parameter views
+// lists all views of the statement.
 func (ps *Pins) ask(ctx context.Context, views, added []*streamView) error {
-	if ps.pinner.level == engine.Linearizable { // for their names
+	if ps.pinner.level == engine.Linearizable { // a linearizable statement must confirm the names of all its streams
 		added = views
 	}
 	if err := ps.pinner.pin(ctx, added); err != nil {

@@ -11,9 +11,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Premises are the entries of a shared stream that an INSERT has relied on: those that made it skip rows, and those
-// that precede its explicit versions. The map holds the highest such version of each key. If the transaction's
-// snapshot hid one of these entries, a key would appear both taken and absent, or its versions would have a gap.
+// Premises are the entries of a shared stream that an INSERT has relied on: the entries that made the INSERT skip rows,
+// and the entries that precede its explicit versions. The map holds the highest such version of each key. If the
+// transaction's snapshot hid one of these entries, a key would appear both taken and absent, or its versions would have
+// a gap.
 type Premises map[state.KeyValue]int64
 
 // Add records that an INSERT relies on a key's entries up to a version.
@@ -24,7 +25,8 @@ func (all Premises) Add(key state.KeyValue, version int64) { all[key] = max(all[
 type keptPremises struct {
 	byKey Premises
 	bytes int
-	// upTo covers the premises that exceed maxPremiseBytes: the end of the stream when they were found.
+	// upTo stands in for the premises that did not fit in maxPremiseBytes. It is the end of the stream at the time when
+	// those premises were found.
 	upTo replication.EntryID
 }
 
@@ -80,8 +82,8 @@ func (n *Node) CheckPremises(ctx context.Context, d *state.Desc, end replication
 	return err
 }
 
-// hasPremiseAfter reports whether any premise is an entry after end. It checks the premises of the unique key
-// further, or of the stream's main key if further is nil.
+// hasPremiseAfter reports whether any premise is an entry after the given end. It checks the premises of the unique key
+// in the parameter further. If that parameter is nil, it checks those of the stream's main key.
 func (n *Node) hasPremiseAfter(ctx context.Context, d *state.Desc, end replication.EntryID, premises Premises, further *keys.Further) (bool, error) {
 	req := keys.Request{Column: d.Schema.Key - 1, ReadRequest: engine.ReadRequest{Stream: d.ID, Config: d.Config, From: end + 1}}
 	number := 0

@@ -46,7 +46,7 @@ func (r *streamRows) Unread() int64 {
 	return 0
 }
 
-// Division implements relation.Divisible. It is asked before each part, and so checks the permit as nextPage does.
+// Division implements relation.Divisible. It is called before each part, so it checks the permit as nextPage does.
 func (r *streamRows) Division() (relation.Division, bool) {
 	rest, ok := r.unread()
 	if !ok || !r.begun || r.at < len(r.ahead) || r.permit.Check() != nil {

@@ -30,7 +30,7 @@ type Node struct {
 }
 
 // LookupTimeout limits how long to wait for the cluster to resolve a name. It has to be this long because, after all
-// nodes have restarted, none knows where the catalog ends until its last writer's lease has expired.
+// nodes have restarted, no node knows where the catalog ends until the lease of the catalog's last writer has expired.
 const LookupTimeout = 5 * time.Second
 
 // forLookup limits ctx to LookupTimeout.
@@ -55,12 +55,12 @@ type Reader struct {
 	Access      *access.Session
 	Settings    *settings.Session
 	Account     *memory.Account
-	Memory      engine.Lender // for pages of entries
+	Memory      engine.Lender // lends the memory for pages of entries
 	Turns       *turn.Taker
 
 	tailPages   uint64       // counts the pages of entries that tails have got
-	entriesRead atomic.Int64 // by all scans of the session
-	pageEnd     pageEnd      // of the last walle.read()
+	entriesRead atomic.Int64 // the number of entries that all scans of the session have read
+	pageEnd     pageEnd      // where the last walle.read() ended
 }
 
 // TailPages counts the pages of entries that the session's tails have got.
@@ -86,11 +86,11 @@ type Client interface {
 	Describe(state.Desc) *relation.Desc
 	// CountRead adds to the client's statistics.
 	CountRead(bytes int, inParallel bool)
-	// Follow counts the client as a follower of a stream, until end is called.
+	// Follow counts the client as a follower of a stream, until the returned function is called.
 	Follow(replication.StreamID) (end func())
-	// AwaitEntries flushes the rows produced so far, and calls wait. It calls wait again after each heartbeat. If
-	// mayPause is set, it returns relation.ErrPaused once a FETCH has waited long enough. Only a tail's plan can
-	// pause.
+	// AwaitEntries flushes the rows produced so far, and calls the function wait. It calls that function again after
+	// each heartbeat. If mayPause is set, it returns relation.ErrPaused once a FETCH has waited long enough. Only a
+	// tail's plan can pause.
 	AwaitEntries(ctx context.Context, at Place, mayPause bool, wait func(context.Context) error) error
 }
 
@@ -129,10 +129,10 @@ type Buffer interface {
 type Appends struct {
 	Stream replication.StreamID
 	Rows   int
-	First  replication.EntryID // 0 if there are none, or a sequencer assigns their ids
+	First  replication.EntryID // 0 if there are no rows, or if a sequencer assigns their ids
 }
 
-// To returns a if its rows are for the given stream, and otherwise the zero Appends.
+// To returns the receiver if its rows are for the given stream. Otherwise it returns the zero Appends.
 func (a Appends) To(stream replication.StreamID) Appends {
 	if a.Stream != stream {
 		return Appends{}

@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// MaybeLatest is relation.Rising's. The index knows neither the transaction's own rows nor the entries of a later pin. And a
-// scan of the last entries would miss the error of a pin that is torn.
+// MaybeLatest implements relation.Rising. It gives up if the transaction has rows of its own, or if the view may be
+// pinned again, because the index covers neither those rows nor later entries. It also gives up if the pin is torn,
+// because a scan of only the last entries would miss that error.
 func (v *streamView) MaybeLatest(ctx context.Context, x *relation.Index, count int, noNulls bool) (first int64, ok bool) {
 	r := v.found
 	if v.pin == nil || v.failure != nil || v.growing || v.pin.Torn || v.buffered > 0 || r.isNew() || !r.TakesLookups() {

@@ -14,28 +14,29 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// streamRows returns the rows of a scan. The in-memory rows in before and after, such as the transaction's own rows,
-// precede and follow them.
+// streamRows returns the rows of a scan. The fields before and after hold rows that are already in memory, such as the
+// transaction's own rows. They are returned before and after the scanned rows.
 type streamRows struct {
 	scan          engine.Scanner
 	before, after [][]query.Value
 	stream        *Stream
-	permit        access.Permit // to read the stream; it is checked for each page
-	view          *streamView   // that has the pin of scan; may be nil
+	permit        access.Permit // the permit to read the stream, which is checked for each page
+	view          *streamView   // the view that holds the scan's pin; may be nil
 	readers       Delivery      // nil unless the session has claimed a consumer
 
 	entryDecoder
-	// single turns batches off. A consumer must know exactly how far its reader has read. A node may have thousands
-	// of tails, whose batches would take too much memory. And a scan of a few rows gains nothing from them.
+	// single turns batches off, in three cases. A consumer must know exactly how far its reader has read. A node may
+	// have thousands of tails, whose batches would take too much memory. And a scan of a few rows gains nothing from
+	// them.
 	single  bool
-	follows bool // they are those of a tail
+	follows bool // the rows come from a tail
 
-	ahead []replication.Entry // the current page of scan; the entries before index at are consumed
+	ahead []replication.Entry // the scan's current page; the entries before r.at have been consumed
 	at    int
 	begun bool // scan has returned at least one entry
 	row   []query.Value
 	own   []query.Value
-	loan  borrowed.Loan // covers the entry data that own points into
+	loan  borrowed.Loan // covers the entry data that r.own points into
 	err   error
 }
 
@@ -104,7 +105,7 @@ func (r *entryDecoder) passes(e *replication.Entry) bool {
 		case p.Kind == relation.PrefilterLength:
 			n = int64(len(e.Data))
 		case p.Kind == relation.PrefilterByte && p.N >= int64(len(e.Data)):
-			return true // that is an error
+			return true // an index beyond the data is an error, which the query reports when it evaluates the row
 		case p.Kind == relation.PrefilterByte:
 			n = int64(e.Data[p.N])
 		case p.Column == EntryColumn:
@@ -158,7 +159,7 @@ func (r *streamRows) nextPage(ctx context.Context) bool {
 	return r.nextOf(&r.after)
 }
 
-// forgetPage drops what points into the page, so that its memory is free while the scan waits.
+// forgetPage drops all references to the page, so that the page's memory is free while the scan waits.
 func (r *streamRows) forgetPage() {
 	r.ahead, r.at = nil, 0
 	clear(r.own)
@@ -229,7 +230,7 @@ func (r *streamRows) Close() error {
 	r.scan, r.ahead = nil, nil
 	r.recycle()
 	err := scan.Close()
-	if r.view != nil { // it has opened the scan, which is no tail
+	if r.view != nil { // the view has opened the scan, so the scan is not a tail
 		keys.Recycle(scan)
 	}
 	return err
@@ -244,5 +245,6 @@ func pageBytes(first *replication.Entry, rest []replication.Entry) int {
 	return bytes
 }
 
-// ScanBytes is about what a query keeps while it waits for its client to fetch more: a page of entries.
+// ScanBytes is about how much memory a query keeps while it waits for its client to fetch more. That memory is one page
+// of entries.
 const ScanBytes = 256 << 10

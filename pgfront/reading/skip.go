@@ -33,7 +33,8 @@ func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 // EntriesDuring implements relation.Log.
 func (v *streamView) EntriesDuring(ctx context.Context, entries relation.Span, times relation.Spans) (relation.Spans, error) {
 	var found []relation.Span
-	if own := v.reader.Buffer.Appends().To(v.desc.ID); own.numbered(v.buffered) > 0 { // its own rows are beyond the pin
+	// The transaction's own rows lie beyond the pin.
+	if own := v.reader.Buffer.Appends().To(v.desc.ID); own.numbered(v.buffered) > 0 {
 		found = append(found, relation.Span{From: int64(v.pin.Commit) + 1, To: math.MaxInt64})
 	}
 	for _, span := range times {

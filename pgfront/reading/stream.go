@@ -63,7 +63,7 @@ func (r *Stream) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Row
 	return r.newView().Scan(ctx, spec)
 }
 
-// request returns the engine's read request for a scan. An unbounded end of the range is 0.
+// request returns the engine's read request for a scan. In the request, 0 stands for an unbounded end of the range.
 func (r *Stream) request(spec relation.ScanSpec, pin *engine.Pin) engine.ReadRequest {
 	req := engine.ReadRequest{
 		Stream: r.desc.ID, Config: r.desc.Config, Descending: spec.Descending, Follow: spec.Follow, Pin: pin,
@@ -153,7 +153,7 @@ func (r *Stream) narrow(ctx context.Context, req *engine.ReadRequest, span relat
 		from, err := r.reader.Engine.FirstSince(ctx, within, Wall(span.From))
 		if lost, ok := errors.AsType[*engine.Error](err); ok && errors.Is(err, engine.ErrAbandoned) {
 			from = min(lost.Entry, high+1) // the scan fails if it needs that entry
-		} else if err != nil && engine.KindOf(err) != engine.KindTrimmed { // a trimmed entry is left to the scan too
+		} else if err != nil && engine.KindOf(err) != engine.KindTrimmed { // the scan also reports a trimmed entry
 			return err
 		}
 		if from > low {
@@ -175,7 +175,7 @@ func (r *Stream) narrow(ctx context.Context, req *engine.ReadRequest, span relat
 	return nil
 }
 
-// pgEpoch is 2000-01-01, from which PostgreSQL counts, in µs since 1970.
+// pgEpoch is PostgreSQL's epoch, 2000-01-01, in microseconds since 1970.
 const pgEpoch = 946684800 * datum.MicrosPerSecond
 
 // micros returns an entry's appended_at in microseconds since PostgreSQL's epoch.

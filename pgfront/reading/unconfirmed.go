@@ -25,19 +25,20 @@ import (
 type unconfirmedScan struct {
 	engine.Scanner
 	node   *Node
-	stream state.Desc // as the node's catalog had it when the tail began
+	stream state.Desc // the stream as the node's catalog had it when the tail began
 	permit access.Permit
 	known  replication.EntryID // the last entry that the node had then
 
 	confirmed bool
 	holds     bool  // the Scanner is at an entry that Next has not returned yet
-	err       error // of the checks
+	err       error // the error of the repeated checks
 }
 
 // confirmPause is the time between two questions to members that have no majority yet.
 const confirmPause = 100 * time.Millisecond
 
-// unconfirmed wraps the scan of a tail that begins while this node knows the entries up to known.
+// unconfirmed wraps the scan of a tail that begins without a majority. The parameter known is the last entry that this
+// node knows at that time.
 func (r *Stream) unconfirmed(scan engine.Scanner, known replication.EntryID) engine.Scanner {
 	desc, exists := r.reader.Catalog.Snapshot().StreamByID(r.desc.ID)
 	if !exists {

@@ -14,8 +14,8 @@ import (
 // acceptsSkew reports whether the session's read consistency allows streams to show different points in time.
 func (rd *Reader) acceptsSkew() bool { return rd.Consistency() == engine.Recent }
 
-// errUncut is the error for a statement whose streams could not be pinned at the same point in time. first and last
-// name two of the streams.
+// errUncut is the error for a statement whose streams could not be pinned at the same point in time. The parameters
+// first and last are the names of two of those streams.
 func (rd *Reader) errUncut(ctx context.Context, cause error, first, last string) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -32,7 +32,7 @@ func (rd *Reader) errUncut(ctx context.Context, cause error, first, last string)
 	const orAccept = " SET read_consistency = 'recent' accepts streams that show different times."
 	hint := "Repeat the transaction."
 	switch cut.DoubtOf(cause) {
-	case cut.NoMajority: // an earlier statement of the transaction was recent
+	case cut.NoMajority: // an earlier statement of the transaction read with the consistency level "recent"
 		hint = "Repeat the transaction, with one read_consistency for all of its statements."
 	case cut.Clocks:
 		hint = "Repeat the transaction. If that fails too, check NTP." + orAccept

@@ -22,14 +22,14 @@ type streamView struct {
 	onlyFollowed bool // the statement needs the pin only to tell where a tail begins
 
 	found   *Stream     // the stream that the name has turned out to mean
-	pin     *engine.Pin // the pin of found; nil until it is pinned
+	pin     *engine.Pin // the pin of v.found; nil until that stream is pinned
 	kept    *KeptPin    // nil unless the transaction keeps the pin
 	failure error       // if set, every read fails with it
 
 	tailPages uint64 // Reader.tailPages when a growing view was last pinned
 }
 
-// newView returns a view that has no pin yet. Outside a snapshot, its first read makes one.
+// newView returns a view that has no pin yet. Outside a snapshot, the view's first read makes the pin.
 func (r *Stream) newView() *streamView {
 	v := &streamView{Stream: r, found: r, buffered: r.reader.Buffer.Count(r.desc.ID)}
 	if r.isNew() {
@@ -190,8 +190,8 @@ func (v *streamView) scan(ctx context.Context, spec relation.ScanSpec) (relation
 	return rows, nil
 }
 
-// ownRows returns the transaction's own rows that a scan shows, in scan order. before is how many of them come before
-// the committed rows.
+// ownRows returns the transaction's own rows that a scan shows, in scan order. The result before is how many of them
+// precede the committed rows.
 func (v *streamView) ownRows(ctx context.Context, spec relation.ScanSpec) (rows [][]query.Value, before int, err error) {
 	r := v.found
 	rows, err = r.reader.Buffer.Rows(ctx, OwnRows{r, v.buffered, v.pin.Commit}, spec)

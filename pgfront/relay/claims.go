@@ -12,23 +12,23 @@ import (
 // relay, so the node cannot tell. The relay therefore recognizes that answer, and applies the same check to its own
 // connection with the client.
 
-// claimReceiptTimeout is how long the acknowledgement may take. A relay does not know the lease, so this is what a node
-// allows with the default one.
+// claimReceiptTimeout is how long the acknowledgement may take. A relay does not know the lease, so it uses the time
+// that a node allows for the default lease.
 const claimReceiptTimeout = 5 * time.Second
 
 // claimTag begins the command tags of CLAIM STREAM and CLAIM CONSUMER.
 const claimTag = "CLAIM "
 
-const headerBytes = 5 // of a message: its kind and its length
+const headerBytes = 5 // the size of a message's header, which holds its kind and its length
 
-// claimSpotter forwards a node's messages, which it may get in pieces of any size. It calls spotted just before it
-// writes the command tag of a CLAIM.
+// claimSpotter forwards a node's messages, which it may get in pieces of any size. It calls the function in the field
+// spotted just before it writes the command tag of a CLAIM.
 type claimSpotter struct {
 	to      io.Writer
 	spotted func()
 
 	head []byte // the start of the current message, until enough of it is known
-	skip int    // after that, how many bytes of the message remain
+	skip int    // how many bytes of the message remain after its start is known
 }
 
 func (s *claimSpotter) Write(piece []byte) (int, error) {

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	shortPass = 2 << 10  // buffer of a direction in which little is sent
-	longPass  = 64 << 10 // buffer of a direction in which much is sent
+	shortPass = 2 << 10  // the buffer size for a direction that carries little data
+	longPass  = 64 << 10 // the buffer size for a direction that carries much data
 )
 
 var longBuffers = sync.Pool{New: func() any { return new([longPass]byte) }}

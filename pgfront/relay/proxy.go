@@ -35,7 +35,7 @@ type Config struct {
 	AcceptInsecure bool
 }
 
-// Remote knows the nodes of other clusters. *remote.Clusters is one.
+// Remote knows the nodes of other clusters. *remote.Clusters implements it.
 type Remote interface {
 	Reach(ctx context.Context, name string) remote.Status
 	NearestFirst([]state.Node) []state.Node
@@ -45,7 +45,7 @@ type Remote interface {
 // Proxy has the relayed clients of one node. Any goroutine may call its methods.
 type Proxy struct {
 	cfg     Config
-	running context.Context // ends with the first End
+	running context.Context // is cancelled by the first call of End
 	stop    context.CancelFunc
 
 	mu     sync.Mutex // guards relays

@@ -26,7 +26,7 @@ import (
 // relay is one client whose session is on a node of another cluster.
 type relay struct {
 	proxy   *Proxy
-	cluster string // the name
+	cluster string // the name of the other cluster
 	client  *socket.Conn
 
 	mu   sync.Mutex       // guards what follows
@@ -34,12 +34,13 @@ type relay struct {
 	key  login.SessionKey // the key of the remote session; zero until the client has logged in
 }
 
-// keepalive is for both connections of a relay, and the same as a session's default.
+// keepalive applies to both connections of a relay. It is the same as a session's default.
 var keepalive = socket.Keepalive{
 	Probes: net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 15 * time.Second, Count: 3},
 }
 
-// session returns the connection to the node that has the session, nil if none has, and the session's key.
+// session returns the connection to the node that has the session, and the session's key. The connection is nil if no
+// node has the session.
 func (r *relay) session() (*socket.Conn, login.SessionKey) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -53,7 +54,7 @@ const (
 	nodeTimeout = 2 * time.Second
 )
 
-// connect finds a node that takes the client, and returns the reader of what that node says.
+// connect finds a node that takes the client, and returns a reader for that node's messages.
 func (r *relay) connect(startup *login.Startup) (*bufio.Reader, *pgerror.Error) {
 	ctx, cancel := progress.WithTimeout(r.proxy.running, connectTimeout)
 	defer cancel()
@@ -73,8 +74,8 @@ func (r *relay) connect(startup *login.Startup) (*bufio.Reader, *pgerror.Error) 
 	return nil, errUnreachable(r.cluster, why)
 }
 
-// errUnreachable is the error for a client when no node of the cluster that it asks for answers. With several
-// hosts, libpq and other clients try the next one on this code, and that one may reach the cluster.
+// errUnreachable is the error for a client when no node of the cluster that it asks for answers. On this SQLSTATE,
+// libpq and other clients try their next host, which may be able to reach the cluster.
 func errUnreachable(cluster string, why error) *pgerror.Error {
 	e := &pgerror.Error{Code: pgerrcode.CannotConnectNow,
 		Message: fmt.Sprintf("cannot reach cluster \"%s\"", cluster),
@@ -134,7 +135,8 @@ func refusedNow(from *bufio.Reader) error {
 	return nil
 }
 
-// run passes bytes in both directions until one side closes. ahead is what the client has sent already.
+// run passes bytes in both directions until one side closes. The parameter ahead holds the bytes that the client has
+// already sent.
 func (r *relay) run(from *bufio.Reader, ahead []byte) {
 	client, node := r.client, r.node
 	// Clear the login's deadline. An error means that the client has gone, which the next read reports.

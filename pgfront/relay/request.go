@@ -19,8 +19,9 @@ func (p *Proxy) Forward(request login.Request) {
 	}
 }
 
-// End refuses new clients, and asks the other clusters to end all relayed sessions, with login.Leave or login.Stop.
-// Their nodes then tell the clients, like any others. End returns when the requests have been handled.
+// End refuses new clients, and asks the other clusters to end all relayed sessions, with login.Leave or login.Stop. The
+// nodes of those clusters then tell the relayed clients, as they would tell their own. End returns when the requests
+// have been handled.
 func (p *Proxy) End(how login.RequestKind) {
 	p.stop()
 	var sending sync.WaitGroup

@@ -40,7 +40,7 @@ func DefineDefault(session *query.Planner, n *pg_query.Node, c state.Column) (st
 	})
 }
 
-// DefineCheck is DefineDefault for a check. If it has no name, it gets one that is free in the schema.
+// DefineCheck is like DefineDefault, but for a check. A check without a name gets a name that is free in the schema.
 func DefineCheck(session *query.Planner, def sql.CheckDef, stream string, schema *state.Schema) (state.Check, error) {
 	c, rel := state.Check{Name: def.Name}, relation.StreamDesc(stream, 0, rowcodec.Columns(schema)...)
 	plan := func(p *query.Planner, n *pg_query.Node) (*query.Exprs, error) { return p.Check(n, rel) }
@@ -101,7 +101,7 @@ func checkStored(
 }
 
 // Verify returns an error unless a schema's defaults and checks are ones that a statement could have created. The
-// schema may come from a backup, or may have new column types. It must already have passed its own Check.
+// schema may come from a backup, or may have new column types. The schema must already have passed Schema.Check.
 func Verify(session *query.Planner, stream string, schema *state.Schema) error {
 	rel := Describe(stream, 0, schema)
 	var texts []string

@@ -40,7 +40,7 @@ func Describe(name string, oid datum.OID, schema *state.Schema) *relation.Desc {
 			d.Checks = append(d.Checks, relation.Check{Name: c.Name, Condition: Condition(c, schema), Columns: columnsOf(c, schema), NotValid: c.NotValid})
 		}
 	}
-	// The order in which PostgreSQL evaluates checks.
+	// Sort the checks into the order in which PostgreSQL evaluates them.
 	slices.SortFunc(d.Checks, func(a, b relation.Check) int { return cmp.Compare(a.Name, b.Name) })
 	for _, k := range schema.FurtherKeys() {
 		key := relation.FurtherKey{Name: k.Name, Constraint: k.Constraint != state.NotUnique, Primary: k.Constraint == state.PrimaryKey,
@@ -60,7 +60,7 @@ func Condition(c state.Check, schema *state.Schema) string {
 	return c.Condition.Text(schema, datum.QuoteIdent)
 }
 
-// columnsOf returns the indexes in the relation of the columns that a check reads.
+// columnsOf returns the columns that a check reads, as indexes into the relation's columns.
 func columnsOf(c state.Check, schema *state.Schema) (columns []int) {
 	for _, f := range c.Condition {
 		if i := entryColumns + schema.Visible(f.Column-entryColumns-1); f.Column != 0 && !slices.Contains(columns, i) {

@@ -17,8 +17,9 @@ func HoldsOIDs(t datum.OID) bool {
 	return t == datum.RegclassOID || t == datum.OIDOID
 }
 
-// CheckFinalOIDs returns an error if a value that is about to be stored names a table that its transaction has created, or that
-// table's counter or key. These get other OIDs at the commit. view is the catalog with the changes of the transaction.
+// CheckFinalOIDs returns an error if a value that is about to be stored names a table that its transaction has created,
+// or that table's counter or key. These get other OIDs at the commit. The parameter view is the catalog with the
+// changes of the transaction.
 func CheckFinalOIDs(view *state.Snapshot, t datum.OID, v datum.Value) error {
 	if view.Draft() == nil || v.IsNull() || !HoldsOIDs(t) {
 		return nil

@@ -20,14 +20,14 @@ import (
 // Rules are the planned rules of one stream. Their rows have the columns of a rowcodec.Layout. One goroutine at a time
 // uses them.
 type Rules struct {
-	rel      relation.Desc  // with only those columns
+	rel      relation.Desc  // the relation, with only the columns of the Layout
 	defaults []*query.Exprs // one for each column; nil unless its default is computed
-	random   []int          // the columns of IsRandomUUID
+	random   []int          // the columns for which IsRandomUUID is true
 	checks   []*query.Exprs // for each of rel.Checks
 }
 
-// Plan plans the rules of a relation from Describe. It asks for the session's planner only if one has an expression. cache
-// may be nil.
+// Plan plans the rules of a relation from Describe. It asks for the session's planner only if a rule has an expression.
+// cache may be nil.
 func Plan(session func() *query.Planner, cache *sql.Cache, rel *relation.Desc) (*Rules, error) {
 	r := &Rules{rel: relation.Desc{Schema: rel.Schema, Name: rel.Name, Columns: rel.Columns[entryColumns:], Checks: rel.Checks}}
 	r.defaults, r.checks = make([]*query.Exprs, len(r.rel.Columns)), make([]*query.Exprs, len(rel.Checks))
@@ -131,7 +131,7 @@ func (r *Rules) Check(ctx context.Context, codec *query.Codec, row []query.Value
 }
 
 func (r *Rules) errViolated(check string, codec *query.Codec, row []query.Value) error {
-	const shownBytes = 64 // of each value, as in PostgreSQL
+	const shownBytes = 64 // the limit for each value, as in PostgreSQL
 	var texts []string
 	for i, c := range r.rel.Columns {
 		text := "null"

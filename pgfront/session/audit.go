@@ -55,8 +55,9 @@ func (t *AuditTrail) Write(event string, about ...any) {
 	t.node.Audit(event, slices.Concat(t.who, about)...)
 }
 
-// Statement logs the outcome of a statement if it belongs in the audit trail. always forces a line. drafts means that
-// the statement's change takes effect only when its transaction commits.
+// Statement logs the outcome of a statement if it belongs in the audit trail. If the parameter always is true, the
+// statement is logged in any case. The parameter drafts means that the statement's change takes effect only when its
+// transaction commits.
 func (t *AuditTrail) Statement(stmt sql.Statement, always, drafts bool, err error) {
 	if !t.node.cfg.Audit {
 		return
@@ -87,7 +88,7 @@ func (t *AuditTrail) Statement(stmt sql.Statement, always, drafts bool, err erro
 	}
 	about = append(about, "command", stmt.Tag())
 	if object := ObjectOf(stmt, roles); object != "" {
-		if told != nil { // shorten the text, or any role could fill the log with a long list of names
+		if told != nil { // shorten the text, because otherwise any role could fill the log with a long list of names
 			object = clipped(object)
 		}
 		about = append(about, "object", object)

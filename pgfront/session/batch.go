@@ -24,8 +24,8 @@ type Batch struct {
 	changed  bool // the batch has committed a draft
 	ends     bool // a Sync has arrived directly behind the running Execute
 
-	// explained says that it has run EXPLAIN ANALYZE INSERT. Programs measure several streams in one such batch, so rows
-	// for another stream close the group instead of being refused.
+	// explained means that the batch has run EXPLAIN ANALYZE INSERT. Programs measure several streams in one such
+	// batch, so rows for another stream close the group instead of being refused.
 	explained bool
 
 	following []sql.Statement // the statements of the Query after the running one
@@ -34,9 +34,10 @@ type Batch struct {
 	restarts int
 }
 
-// Continues reports whether another statement of the batch has arrived. rest is the input behind the current message.
+// Continues reports whether another statement of the batch has arrived. The parameter rest is the input behind the
+// current message.
 func (b *Batch) Continues(rest []byte) bool {
-	if b.following != nil { // it is a Query
+	if b.following != nil { // the batch is a Query message
 		return len(b.following) > 0
 	}
 	return len(rest) > 0 && strings.IndexByte("PBE", rest[0]) >= 0

@@ -19,8 +19,9 @@ func (s *Session) AddRowForSpool(g *Group, payload []byte) error {
 	return g.add(payload)
 }
 
-// NoteSpooled empties the transaction's group after the COPY has written the group's rows to its spool. rows is the
-// total number of rows in the spool. The group keeps its witness, since the first row of any chunk can serve as one.
+// NoteSpooled empties the transaction's group after the COPY has written the group's rows to its spool. The parameter
+// rows is the total number of rows in the spool. The group keeps its witness, since the first row of any chunk can
+// serve as one.
 func (s *Session) NoteSpooled(g *Group, rows int) {
 	s.tx.rowsKept.Release()
 	clear(g.payloads)
@@ -60,7 +61,7 @@ func (s *Session) BeginBulk(g *Group, stream replication.StreamID) *Bulk {
 // Desc returns the stream, with the keys that it had at BeginBulk.
 func (b *Bulk) Desc() *state.Desc { return b.next.desc() }
 
-// Try asks the sequencer of a shared stream what it would answer to a group of these rows.
+// Try asks the sequencer of a shared stream how it would answer if these rows were appended as a group.
 func (b *Bulk) Try(ctx context.Context, payloads [][]byte) (sequencer.Result, error) {
 	shared, trial := &b.session.shared, b.next
 	trial.payloads = payloads
@@ -77,7 +78,7 @@ func (b *Bulk) OutliveClient(on bool) { b.session.shared.outlivesClient = on }
 // NoteDone says that all groups are durable.
 func (b *Bulk) NoteDone() { b.session.batch.noteAppend() }
 
-// Start starts to append a group. Unless it returns an error, it calls done once.
+// Start starts to append a group. Unless it returns an error, it calls the callback done exactly once.
 func (b *Bulk) Start(ctx context.Context, payloads [][]byte, done func(error)) error {
 	s, g := b.session, b.next
 	g.payloads = payloads

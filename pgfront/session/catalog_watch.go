@@ -3,8 +3,8 @@ package session
 import "github.com/walle-log/walle/catalog/rights"
 
 // WatchCatalog applies changes of rights, and a drain of this node, to the sessions and claims that already exist. It
-// runs until stop is closed. After each change it calls expel with the new rights, to end the sessions of dropped
-// roles.
+// runs until stop is closed. After each change it calls the function expel with the new rights, to end the sessions of
+// dropped roles.
 func (n *Node) WatchCatalog(stop <-chan struct{}, expel func(*rights.State)) {
 	for recovered := n.cfg.Engine.Pins.Recoveries(); ; {
 		replaced := n.cfg.Catalog.Watch()

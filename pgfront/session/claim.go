@@ -18,8 +18,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Claim is a session's exclusive hold on a stream or consumer. It adds permission checks, metrics and the state that
-// SQL statements need to claiming.Claim.
+// Claim is a session's exclusive hold on a stream or consumer. It extends claiming.Claim with permission checks,
+// metrics, and the state that SQL statements need.
 type Claim struct {
 	claiming.Claim
 	writer   string
@@ -31,7 +31,7 @@ type Claim struct {
 
 	isAdmitted bool // as in SharedStream; the session's goroutine owns it
 
-	// These are for a consumer. The session's goroutine owns them.
+	// The following fields are used only for a consumer. The session's goroutine owns them.
 	reader   *consumer.Reader   // nil for a stream
 	delivery *consumer.Delivery // nil if the client checks by itself that it skips no entry
 }
@@ -64,7 +64,8 @@ func (c *Claim) Reader() *consumer.Reader { return c.reader }
 // for gaps itself.
 func (c *Claim) Delivery() *consumer.Delivery { return c.delivery }
 
-// ListingFor returns how walle.claims is to show a claim of this session; nil for a consumer.
+// ListingFor returns the listing that walle.claims will show for a claim of this session. It returns nil for a
+// consumer.
 func (s *Session) ListingFor(desc state.Desc) *replication.Listing {
 	if desc.Consumer != nil {
 		return nil
@@ -106,7 +107,8 @@ func (s *Session) KeepClaim(got *engine.Claim, desc state.Desc, o claiming.Optio
 // NoWaitTimeout is how long CLAIM … NOWAIT waits for the answer of a majority.
 const NoWaitTimeout = 2 * time.Second
 
-// Bounded returns a context that expires after the duration most, with an error saying that no majority answered op.
+// Bounded returns a context that expires after the given duration. Its error then says that no majority has answered
+// the operation op.
 func (n *Node) Bounded(ctx context.Context, most time.Duration, op string, desc state.Desc) (context.Context, context.CancelFunc) {
 	cause := n.Describe(&engine.Error{Op: op, Stream: desc.ID, Name: desc.Name, Kind: engine.KindNoQuorum,
 		Detail: fmt.Sprintf("No majority answered within %v.", most.Round(time.Millisecond)), Hint: "Look at walle.replicas, and try again."})

@@ -28,7 +28,7 @@ func (cs *Claims) WarnDetached(c *claiming.Claim) {
 	cs.notice("WARNING", warning)
 }
 
-// close ends all claims with the session, within the timeout.
+// close ends all claims when the session ends. It takes no longer than the timeout.
 func (cs *Claims) close(terminated bool, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

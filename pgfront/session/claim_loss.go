@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// recordEnd counts the end of a claim. If the claim was lost, it also logs and counts the cause. revoked is the
-// permission error that ended the claim, or nil.
+// recordEnd counts the end of a claim. If the claim was lost, it also logs and counts the cause. The parameter revoked
+// is the permission error that ended the claim, or nil.
 func (w *claimWatcher) recordEnd(revoked error) {
 	c := w.claim
 	end := endOfClaim(c, revoked)
@@ -49,7 +49,8 @@ func (w *claimWatcher) hasMoved() bool {
 	if cfg.Catalog.Snapshot().ClusterVersion() < state.Version14 {
 		return false
 	}
-	reigns, _ := cfg.Engine.Status.Reigns(context.Background(), c.Stream(), c.Desc().Config) // it has a timeout of its own
+	// The call has a timeout of its own.
+	reigns, _ := cfg.Engine.Status.Reigns(context.Background(), c.Stream(), c.Desc().Config)
 	return slices.ContainsFunc(reigns, func(r replication.Reign) bool { return r.FirstTerm <= c.Term() && c.Term() < r.LastTerm && r.Moves > 0 })
 }
 
@@ -58,7 +59,8 @@ var lossByEnding = map[engine.Ending]metrics.ClaimLoss{
 	engine.EndedUnrenewed: metrics.LossNotRenewed, engine.EndedUnanswered: metrics.LossNoMajority,
 }
 
-// causeOfLoss returns false if the program has released the claim, or has replaced it by another.
+// causeOfLoss returns why the claim was lost. The result lost is false if the program has released the claim, or has
+// replaced it with another claim.
 func (w *claimWatcher) causeOfLoss(end metrics.ClaimEnd) (cause metrics.ClaimLoss, lost bool) {
 	givenUp := end == metrics.EndReleased || (end == metrics.EndAbandoned && w.claim.Exit() == claiming.Replaced)
 	switch ending := w.claim.Ending(); {

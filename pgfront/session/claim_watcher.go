@@ -62,17 +62,18 @@ type claimWatcher struct {
 	out   *Output // used only to send notices
 	life  *lifecycle.Lifecycle
 	audit *AuditTrail
-	// running counts the watcher until the client has been told of the claim's end, and any loss has been logged. The
-	// session waits for it when it closes.
+	// running includes this watcher until the client has been told of the claim's end, and any loss has been logged.
+	// The session waits for it when it closes.
 	running *sync.WaitGroup
 
 	mu       sync.Mutex    // guards what follows
-	permit   access.Permit // a copy of the claim's
-	revoked  bool          // check has ended the claim, and told the client
+	permit   access.Permit // a copy of the claim's permit
+	revoked  bool          // the method check has ended the claim, and has told the client
 	eviction *time.Timer   // stops the session; nil unless the node was drained
 }
 
-// check ends the claim if its role may not append any more, and the session if its node is drained. It does not block.
+// check ends the claim if its role may no longer append, and ends the session if the node is drained. It does not
+// block.
 func (w *claimWatcher) check(drained bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

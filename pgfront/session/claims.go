@@ -21,7 +21,7 @@ type Claims struct {
 	*claiming.Set[*Claim]
 	meter    *Meter
 	waits    *quorumWaits
-	notice   func(severity string, e *pgerror.Error) // the session's
+	notice   func(severity string, e *pgerror.Error) // sends a notice to the session's client
 	last     atomic.Pointer[Claim]                   // the claim that appended most recently
 	consumes bool                                    // the session has claimed or read a consumer at some time
 
@@ -50,9 +50,9 @@ func (cs *Claims) AwaitMajority(ctx context.Context, c *claiming.Claim, ask func
 	}
 }
 
-// ForAppend returns the claim to use for an append. ids means that the rows have explicit entry ids, so they may be a
-// retry of appends whose outcome is still unknown. In that case ForAppend first waits for the outcome, because the
-// errors for a lost lease or claim would wrongly promise that the rows are not in the stream.
+// ForAppend returns the claim to use for an append. The parameter ids means that the rows have explicit entry ids, so
+// they may be a retry of appends whose outcome is still unknown. In that case ForAppend first waits for the outcome,
+// because the errors for a lost lease or claim would wrongly promise that the rows are not in the stream.
 func (cs *Claims) ForAppend(ctx context.Context, desc state.Desc, ids bool) (_ *Claim, err error) {
 	defer func() { countFailedAppend(cs.meter.node, err) }()
 	if c := cs.Get(desc.ID); ids && c != nil && c.Valid() == 0 && engine.KindOf(c.Err()) != engine.KindNoStream {

@@ -19,9 +19,9 @@ import (
 //
 // The tag alone would not do: a Flush sends it early, and many drivers return only the error.
 
-// The CONTEXT of an error that follows appended rows ends with one of these texts, and the error's fact
-// batch_appended says the same. A program that sees contextAppended repeats only its ACK. So that text is used only
-// once the batch has reached an ACK, because until then more rows may follow.
+// The CONTEXT of an error that follows appended rows ends with one of these texts, and the error carries the same
+// information in its fact batch_appended. A program that sees contextAppended repeats only its ACK. So that text is
+// used only once the batch has reached an ACK, because until then more rows may follow.
 const (
 	contextAppended     = "the rows of the earlier statements were appended"
 	contextSomeAppended = "an earlier statement has appended rows"
@@ -30,7 +30,7 @@ const (
 // contextChanged is added to an error's CONTEXT, with the fact ddl_committed, if the batch has committed a draft.
 const contextChanged = "the earlier changes of tables and rights were committed"
 
-// CloseGroup commits the rows and the draft that an implicit transaction has so far.
+// CloseGroup commits the rows and the draft that an implicit transaction has buffered so far.
 func (s *Session) CloseGroup(ctx context.Context, stmt sql.Statement) error {
 	if !s.tx.HasWork() || (s.tx.block && s.tx.group.Empty()) {
 		return nil
@@ -98,7 +98,7 @@ func (s *Session) KeepSessionChanges() {
 
 // undoSessionChanges takes back the SET and LISTEN of an implicit transaction that has failed.
 func undoSessionChanges(s *Session) {
-	if latestIsIrrevocable(s) { // it may have failed while it was planned, before admit
+	if latestIsIrrevocable(s) { // the statement may have failed during planning, before admit was called
 		s.KeepSessionChanges()
 	}
 	s.settings.EndTransaction(true)

@@ -54,8 +54,8 @@ func (s Driver) commitImplicit() {
 			r.resolve(nil, failure.Ended(ctx, c.Note(err)))
 		}
 	}
-	// In a session that many writers share, waiting for each append's writer would keep the appends from travelling
-	// together. There a term that has just risen is error 40001.
+	// If many writers share the session, waiting until each append has been accepted would keep the appends from being
+	// sent together. Such a session does not wait, and gets error 40001 if the term has just risen.
 	if r.isRevisable() && !c.SharesSession() { // the messages are not final before the writer has accepted the group
 		start(func(ctx context.Context) error { return s.startGroup(ctx, nil, done) })
 		s.queueReply()
@@ -141,7 +141,7 @@ func (s Driver) commitShared() {
 		r.resolve(nil, err)
 	}
 	s.End()
-	s.queueReply() // only now, so that noteReady sees input that arrived during the wait
+	s.queueReply() // queue the reply only now, so that noteReady sees input that arrived during the wait
 }
 
 // commitWork commits the transaction's draft and its rows, and waits for the outcome. The transaction must have a
@@ -175,7 +175,7 @@ func (s *Session) appendNow(ctx context.Context) (engine.AppendResult, error) {
 }
 
 // AppendEarly appends the rows of an implicit transaction whose statements have written no messages, as EXPLAIN ANALYZE
-// does, and waits for the outcome. Only a claimed stream fills in the trace.
+// does, and waits for the outcome. The trace is filled in only for a claimed stream.
 func (s *Session) AppendEarly(ctx context.Context, trace *engine.Trace) (r engine.AppendResult, err error) {
 	if s.tx.group.shared != nil {
 		r, err = s.appendNow(ctx)
@@ -261,7 +261,7 @@ func (s *Session) startGroup(ctx context.Context, trace *engine.Trace, done func
 }
 
 // offer starts an append and waits until the writer has accepted or refused it. If the writer refuses it because the
-// term has risen, done is not called.
+// term has risen, the callback done is not called.
 func (c *Claim) offer(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) (risen bool, err error) {
 	verdict := make(chan bool, 2) // room for two sends: from Taken and from the result
 	req.Taken = func() { verdict <- false }
@@ -282,8 +282,8 @@ func (c *Claim) offer(ctx context.Context, req engine.AppendRequest, done func(e
 	return risen, nil
 }
 
-// awaitOutcome waits for the outcome of an append. ok is false if the statement was cancelled first. A shutdown
-// cancels ctx too, but does not end the wait until the drain time has passed and the channel over is closed.
+// awaitOutcome waits for the outcome of an append. ok is false if the statement was cancelled first. A shutdown cancels
+// ctx too, but does not end the wait until the drain time has passed and the channel in the last parameter is closed.
 func awaitOutcome[R any](ctx context.Context, done <-chan R, over <-chan struct{}) (r R, ok bool) {
 	for stop := ctx.Done(); ; stop = nil {
 		select {

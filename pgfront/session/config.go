@@ -29,25 +29,26 @@ type Config struct {
 	Quotas  *quota.Keeper
 	Engine  *engine.Engine
 	Archive *archive.Service
-	Keys    *keys.Index // nil: look-ups by key scan
+	Keys    *keys.Index // if nil, a look-up by key scans the stream
 	// Sequencer appends to shared streams.
 	Sequencer *sequencer.Service
 	Node      string // this node's name
 	Version   string // of this program
 
-	// These decide who may log in: see login.Config.
+	// The following fields decide who may log in: see login.Config.
 	Certificates                                  *certs.Directory // nil without TLS
 	AcceptInsecure, AdmitLocalWalle, SetsPassword bool
 
-	// Alive reports whether a node is this one or connected to it, for
-	// walle.nodes. Nil: all are.
+	// Alive reports whether a node is this one or connected to it, for walle.nodes. If it is nil, all nodes count as
+	// alive.
 	Alive func(replication.NodeID) bool
-	// IsCutOff reports whether this node reaches no majority at all: see package cutoff. Nil: never.
+	// IsCutOff reports whether this node reaches no majority at all: see package cutoff. If it is nil, the node never
+	// counts as cut off.
 	IsCutOff func() bool
 
 	Peers catalog.Peers // calls other nodes about their sessions
 
-	Metrics *metrics.Meters // nil: the server has its own
+	Metrics *metrics.Meters // if nil, the server creates its own meters
 
 	Audit bool // writes the audit trail to Logger
 	// SlowStatement is the default of log_min_duration_statement; 0 logs nothing.
@@ -56,21 +57,22 @@ type Config struct {
 	DataDirectory string // for SHOW data_directory
 	Address       string // where clients connect; SHOW port reports its port
 
-	Database       string        // the cluster's name to clients; "": walle
-	MaxConnections int           // 0: 2000
+	Database       string        // the name by which clients know the cluster; "" means walle
+	MaxConnections int           // 0 means 2000
 	Reserved       int           // how many of MaxConnections are kept for superusers
-	StartupTimeout time.Duration // for a client to send its user name; 0: 1 min
+	StartupTimeout time.Duration // how long a client may take to send its user name; 0 means 1 min
 	QueryMemory    int64         // heap size in bytes above which statements that buffer rows fail; 0 means 2 GiB
 	HeapPadding    int64         // heap bytes that use no real memory, and do not count toward QueryMemory
 	// Processors is how many processors statements and appends share; 0 means all that the process may use.
-	Processors     float64
-	MessageMemory  int64           // bytes that large messages can always borrow; 0 is half of QueryMemory
-	CacheBytes     int             // limit of the cache of parsed texts, and of a statement whose plan is cached; 0 is 64 MiB
+	Processors    float64
+	MessageMemory int64 // bytes that large messages can always borrow; 0 is half of QueryMemory
+	// Limits the size of the cache of parsed texts, and the size of a statement whose plan is cached; 0 means 64 MiB.
+	CacheBytes     int
 	Temp           *tempfile.Space // where statements spill when memory is short; if nil, they fail with 53200
-	ReleaseTimeout time.Duration   // for giving back the streams of a session that ends; 0: 5 s
+	ReleaseTimeout time.Duration   // how long an ending session may take to release its claims; 0 means 5 s
 	Logger         *slog.Logger
 
-	// NoteSockets is told by how many bytes the memory of the sockets has grown or shrunk. It may be nil.
+	// NoteSockets is called with the number of bytes by which the sockets' memory has grown or shrunk. It may be nil.
 	NoteSockets func(more int64)
 
 	FoundsAlone bool // see health.Config

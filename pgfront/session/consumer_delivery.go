@@ -37,7 +37,7 @@ func (s readerScan) Passed(id replication.EntryID) {
 	}
 }
 
-// ReturnedID is a column of a result that is the entry_id of a consumer's stream.
+// ReturnedID is a result column that holds the entry_id of a consumer's stream.
 type ReturnedID struct {
 	column   int
 	delivery *consumer.Delivery

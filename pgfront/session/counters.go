@@ -67,9 +67,9 @@ func (c *Counters) hasAhead(d *state.Desc, count int) bool {
 	return c.ahead.table == d.ID && count <= c.ahead.count && c.session.reader.Offset() <= c.ahead.until
 }
 
-// DrawAhead draws, in one round trip, the count numbers that an INSERT needs and the numbers for the statements
-// pipelined after it. following returns how many numbers those statements need, and the input offset at which they
-// end.
+// DrawAhead draws, in one round trip, the numbers that an INSERT needs and the numbers for the statements that are
+// pipelined after it. The parameter count is how many numbers the INSERT needs. The callback following returns how many
+// numbers the later statements need, and the input offset at which those statements end.
 func (c *Counters) DrawAhead(ctx context.Context, d *state.Desc, count int, following func() (count int, until int64)) error {
 	if count == 0 || IsNew(d) || c.hasAhead(d, count) {
 		return nil
@@ -83,7 +83,8 @@ func (c *Counters) DrawAhead(ctx context.Context, d *state.Desc, count int, foll
 	return err
 }
 
-// ask draws count numbers at the table's sequencer, and returns the number before them. count may be 0.
+// ask draws the given count of numbers at the table's sequencer, and returns the number just before the first of them.
+// The count may be 0.
 func (c *Counters) ask(ctx context.Context, d *state.Desc, count int, by sequencer.Authority) (before int64, err error) {
 	s := c.session
 	if IsNew(d) {
@@ -109,8 +110,8 @@ func (c *Counters) setCurrent(d *state.Desc, number int64) {
 	c.current[StreamOID(d.ID)] = number
 }
 
-// move transfers currval() and lastval() from a new table's provisional id to its real id. If to is 0, it forgets
-// them.
+// move transfers currval() and lastval() from a new table's provisional id to its real id. If the new id is 0, move
+// forgets both values.
 func (c *Counters) move(from, to replication.StreamID) {
 	number, drawn := c.current[StreamOID(from)]
 	if !drawn {
@@ -233,7 +234,7 @@ func (c *Counters) CounterState(ctx context.Context, table query.OID) (value int
 // drawnAhead holds the counter numbers that a session has drawn in advance and not used yet.
 type drawnAhead struct {
 	table  replication.StreamID
-	before int64 // the next number is before+1
+	before int64 // the number just before the next unused one
 	count  int
 	until  int64 // the wire.Reader.Offset after the last message that may use them
 }

@@ -10,23 +10,23 @@ import (
 type pendingDraw struct {
 	table query.OID
 	draw  func() error // nil if there is none
-	// unreadable, if set, is the error for reading the table's counter now.
+	// unreadable, if it is not nil, is the error that any read of the table's counter gets now.
 	unreadable error
 }
 
 // PutOff records that the running INSERT has postponed drawing numbers from a table's counter. Until EndPutOff,
-// functions such as currval() and nextval() first call draw to catch up.
+// functions such as currval() and nextval() first call the given function to catch up.
 func (c *Counters) PutOff(table *state.Desc, draw func() error) {
 	c.pending = pendingDraw{table: StreamOID(table.ID), draw: draw}
 }
 
-// RefuseReads makes reads of the counter given to PutOff fail with the error why.
+// RefuseReads makes reads of the counter that was passed to PutOff fail with the given error.
 func (c *Counters) RefuseReads(why error) { c.pending.unreadable = why }
 
 // EndPutOff says that the INSERT owes no more draws.
 func (c *Counters) EndPutOff() { c.pending = pendingDraw{} }
 
-// Rewind makes currval() and lastval() return an earlier number of a table, until restore.
+// Rewind makes currval() and lastval() return an earlier number of a table, until the returned function is called.
 func (c *Counters) Rewind(d *state.Desc, to int64) (restore func()) {
 	table := StreamOID(d.ID)
 	number, latest := c.current[table], c.latest

@@ -16,10 +16,11 @@
 //
 // # An append
 //
-// INSERT only buffers rows in the transaction's Group, and its answer begins a reply (reply.go). At the Sync, commit.go starts
-// the append, and the reply waits in the outbox for the quorum while the session goes on with the next message. So one session
-// has a thousand appends in flight, without a goroutine for any of them, and they are answered in their order. Other statements
-// first wait for them. The group of a shared stream goes to package sequencer instead of a claim: see shared.go.
+// INSERT only buffers rows in the transaction's Group, and its answer begins a reply (reply.go). At the Sync, commit.go
+// starts the append, and the reply waits in the outbox for the quorum while the session goes on with the next message.
+// So one session has a thousand appends in flight, without a goroutine for any of them, and they are answered in their
+// order. Other statements first wait for those appends. The group of a shared stream goes to package sequencer instead
+// of a claim: see shared.go.
 //
 // # What a statement may do
 //

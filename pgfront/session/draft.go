@@ -23,7 +23,8 @@ import (
 //	draft_rows.go    the rows and counters of its new tables, and the rows that it cannot have
 //	draft_commit.go  its commit
 //
-// A statement that is a whole transaction needs no draft. It changes the catalog directly, as those about streams do.
+// A statement that is a whole transaction needs no draft. It changes the catalog directly, as the statements about
+// streams do.
 type draft struct {
 	*commit.Draft
 	session *Session
@@ -49,7 +50,7 @@ func (s *Session) Catalog() *state.Snapshot {
 	return s.node.cfg.Catalog.Snapshot()
 }
 
-// changes returns nil if d is nil.
+// changes returns the draft's changes to the catalog, or nil if d is nil.
 func (d *draft) changes() *state.Draft {
 	if d == nil {
 		return nil
@@ -63,9 +64,10 @@ func (s *Session) RunDrafted(ctx context.Context, stmt sql.Statement, run func(c
 		if err := s.CloseGroup(ctx, stmt); err != nil {
 			return err
 		}
-		s.batch.restart = nil // what follows must not happen twice
+		s.batch.restart = nil // the statement below takes effect at once, so a restart must not repeat it
 		err := run(ctx, adminSession{s})
-		s.batch.changed = s.batch.changed || err == nil // after the drop of an independent table, a later statement may fail
+		// Record the change, because a later statement may fail, for example after the drop of an independent table.
+		s.batch.changed = s.batch.changed || err == nil
 		return err
 	}
 	if s.tx.draft == nil {
@@ -128,7 +130,7 @@ func (t *Transaction) ExposeDraft() error {
 	return explainOvertaken(t.draft.Check())
 }
 
-// run runs a statement that adds to the draft. footprint is the memory of its syntax tree.
+// run runs a statement that adds to the draft. The parameter footprint is the memory of the statement's syntax tree.
 func (d *draft) run(ctx context.Context, footprint int64, statement draftedStatement) error {
 	s := d.session
 	d.Role = s.access.Role()
@@ -154,9 +156,9 @@ func (d *draft) run(ctx context.Context, footprint int64, statement draftedState
 // maxRepetitions limits how often one statement or commit rebuilds the draft.
 const maxRepetitions = 100
 
-// repeating calls step. If another transaction has committed a conflicting change first, it rebuilds the draft and
-// calls step again. This lets programs that start at the same time all send the same CREATE … IF NOT EXISTS and
-// GRANT.
+// repeating calls the function step. If another transaction has committed a conflicting change first, repeating
+// rebuilds the draft and calls the function again. This lets programs that start at the same time all send the same
+// CREATE … IF NOT EXISTS and GRANT.
 func (d *draft) repeating(ctx context.Context, step func() error) error {
 	err := step()
 	for n := 0; n < maxRepetitions && catalog.IsOvertaken(err) && d.isRepeatable(); n++ {
@@ -224,7 +226,8 @@ func (d *draft) committedName(desc *state.Desc) string {
 	return desc.Name
 }
 
-// draftSavepoint is a state of a draft to go back to. The zero value is from before its first statement.
+// draftSavepoint is a state of a draft that a rollback can restore. The zero value is the state before the draft's
+// first statement.
 type draftSavepoint struct {
 	changes commit.Savepoint
 	rows    int // the result of newTables.savepoint

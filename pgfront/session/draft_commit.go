@@ -92,20 +92,21 @@ func (g *Group) wholeTrial() *Group {
 type draftRows struct {
 	draft *draft
 
-	// Append sets these.
-	filled   int    // the rows of the new tables
+	// The method Append sets the following fields.
+	filled   int    // the number of rows for the new tables
 	existing string // the existing stream that the transaction appends to, if any
-	rows     int    // for that stream
+	rows     int    // the number of rows for that stream
 	result   engine.AppendResult
 }
 
 func (r *draftRows) Fills(id replication.StreamID) bool { return r.draft.session.tx.rowsOf(id) != nil }
 
-// fillsAtOnce is how many new tables a commit fills at a time. Each has to choose its sequencer first, which takes several round
-// trips and syncs.
+// fillsAtOnce is how many new tables a commit fills at a time. Each table has to choose its sequencer first, which
+// takes several round trips and syncs.
 const fillsAtOnce = 32
 
-// Fill returns the error of the first table that has failed by itself, and not only because another append has.
+// Fill appends the rows of the new tables. It returns the error of the first table whose append has failed for a reason
+// of its own, and not merely because another append has failed.
 func (r *draftRows) Fill(ctx context.Context, tables []state.DraftTable, nameless []state.Desc) error {
 	for first := 0; first < len(tables); first += fillsAtOnce {
 		var running []submission
@@ -125,11 +126,12 @@ func (r *draftRows) Fill(ctx context.Context, tables []state.DraftTable, nameles
 	return nil
 }
 
-// startFill leaves the transaction's group as it is, for another attempt.
+// startFill starts to append the rows of one new table. It leaves the transaction's group unchanged, so that the commit
+// can try again.
 func (r *draftRows) startFill(ctx context.Context, t state.DraftTable, nameless state.Desc) submission {
 	s := r.draft.session
 	g := *s.tx.rowsOf(t.ID())
-	nameless.Name = t.After.Name // for errors
+	nameless.Name = t.After.Name // errors should show the table's real name
 	s.redirect(&g, &nameless)
 	g.shared.name = ""
 	return s.shared.submit(ctx, &g, s.shared.request(&g))
@@ -147,7 +149,8 @@ func (r *draftRows) awaitFill(ctx context.Context, fill submission) error {
 	return errUndecided(fill.group.desc())
 }
 
-// redirect addresses a group to its table as the commit has made it. The commit has checked the rights and the quota.
+// redirect points a group at the table that the commit has created or changed. The commit has already checked the
+// rights and the quota.
 func (s *Session) redirect(g *Group, table *state.Desc) {
 	to := s.shared.open(table)
 	to.name, to.writer, to.isAdmitted = table.Name, g.shared.writer, true

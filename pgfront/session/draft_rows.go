@@ -29,11 +29,12 @@ type newTables struct {
 	undo    []savedGroup
 	isSaved map[replication.StreamID]bool // the groups saved in undo since the latest savepoint or rollback
 
-	bytes int64 // of all rows so far, also of those that were rolled back
+	bytes int64 // the size of all rows so far, including rows that were rolled back
 	kept  memory.Charge
 }
 
-// savedGroup is a group as it was before a change. The two share their list of rows, which only grows between savepoints.
+// savedGroup is a group as it was before a change. The saved and the current group share their list of rows, which only
+// grows between savepoints.
 type savedGroup struct {
 	group *Group
 	was   Group
@@ -41,8 +42,8 @@ type savedGroup struct {
 
 func IsNew(d *state.Desc) bool { return state.IsProvisional(d.ID) }
 
-// GroupOf returns the group to which the transaction's rows for a stream belong. The caller may change the group. It
-// may already hold rows of a different stream.
+// GroupOf returns the group to which the transaction's rows for a stream belong. The caller may change the group. The
+// group may already hold rows of a different stream.
 func (t *Transaction) GroupOf(stream replication.StreamID) *Group {
 	if t.draft == nil || !state.IsProvisional(stream) {
 		return &t.group
@@ -131,8 +132,8 @@ func (n *newTables) draw(d *state.Desc, count int64) (before int64) {
 	return before
 }
 
-// mustFit returns an error if the transaction has altered or dropped a table after a statement that appends to it was
-// bound. d may be nil.
+// mustFit returns an error if the transaction has altered or dropped a table since a statement that appends to the
+// table was bound. d may be nil.
 func (d *draft) mustFit(planned *state.Desc) error {
 	t, changed := d.changes().Table(planned.ID)
 	if !changed && !IsNew(planned) {
@@ -144,8 +145,8 @@ func (d *draft) mustFit(planned *state.Desc) error {
 	return checkTrial(t)
 }
 
-// checkStatement returns an error if a statement has made a change that the transaction cannot commit. before is the
-// session's view of the catalog before the statement.
+// checkStatement returns an error if a statement has made a change that the transaction cannot commit. The argument is
+// the session's view of the catalog as it was before the statement.
 func (d *draft) checkStatement(before *state.Snapshot) error {
 	for id := range d.Changes().ChangedSince(before.Draft()) {
 		t, ok := d.Changes().Table(id)
@@ -163,8 +164,8 @@ func (d *draft) checkStatement(before *state.Snapshot) error {
 	return nil
 }
 
-// fitRows adapts the transaction's buffered rows to a statement's change of their table, or returns an error if that
-// is impossible. was is the table before the statement.
+// fitRows adapts the transaction's buffered rows to a statement's change of their table, or returns an error if that is
+// impossible. The second argument describes the table as it was before the statement.
 func (d *draft) fitRows(t state.DraftTable, was *state.Desc) error {
 	tx := &d.session.tx
 	switch {
@@ -230,8 +231,8 @@ func hasSameKeys(a, b *state.Schema) bool {
 	})
 }
 
-// noteRead records that a statement reads a relation, for checkLoss. It does so even without a draft, because one may
-// begin later.
+// noteRead records that a statement reads a relation, for checkLoss. It does so even without a draft, because a draft
+// may begin later.
 func (s *Session) noteRead(relation query.OID) {
 	desc, isStream := s.Catalog().StreamByOID(uint32(relation))
 	if !isStream || IsNew(&desc) {
@@ -243,8 +244,8 @@ func (s *Session) noteRead(relation query.OID) {
 	s.tx.read[desc.ID] = true
 }
 
-// checkLoss refuses a transaction whose rows may be a copy of a table that it drops or renames. Other sessions go on appending
-// until the commit, so the copy would lack the last rows of old here:
+// checkLoss refuses a transaction whose rows may be a copy of a table that it drops or renames. Other sessions go on
+// appending until the commit, so in this example the copy would lack the last rows of the table "old":
 //
 //	INSERT INTO new SELECT * FROM old; DROP TABLE old
 func (d *draft) checkLoss(t state.DraftTable) error {

@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
-// Driver is a session as the protocol holds it. Beside all methods of Session, it has those that move the session from
-// message to message (steps.go) or end it (end.go), and it has the connection, the client's input and the whole output.
+// Driver is the protocol's handle on a session. Besides all methods of Session, it has the methods that move the
+// session from message to message (steps.go) or end it (end.go), and it has the connection, the client's input and the
+// whole output.
 //
 // For example, for an Execute the protocol calls Begin, runs the plan, and sends the result through Out, or reports the
 // error with Fail. At the Sync it calls EndBatch, which commits the implicit transaction and sends ReadyForQuery.
@@ -24,7 +25,8 @@ type driven = Session
 // Session returns the session as statements get it.
 func (s Driver) Session() *Session { return s.driven }
 
-// The parts of a session that statements cannot reach, or only through the interfaces of parts.go.
+// These methods return the parts of a session that statements either cannot reach, or reach only through the interfaces
+// of parts.go.
 
 func (s Driver) Conn() *socket.Conn         { return s.conn }
 func (s Driver) Reader() *wire.Reader       { return s.reader }

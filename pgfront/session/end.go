@@ -31,8 +31,8 @@ func (s Driver) CheckWaits() {
 	s.listened.checkReach()
 }
 
-// Close ends a session whose portals are closed. err is nil after a Terminate, a *pgerror.Error that the client is to be
-// told, or the connection's error.
+// Close ends a session whose portals are closed. After a Terminate message, err is nil. Otherwise err is either a
+// *pgerror.Error that must be sent to the client, or the connection's error.
 func (s Driver) Close(err error) {
 	s.drop()
 	s.reserved.Release()
@@ -64,7 +64,7 @@ func (s Driver) Close(err error) {
 		s.node.cfg.Logger.Warn("disconnected a client that follows a stream and does not read",
 			"pid", s.pid, "client", s.conn.RemoteAddr(), "role", s.user, "short_of_memory", told == ErrStuck)
 		var unsent memory.Charge
-		// Counted only for the steward, which may close the connection early if memory is short.
+		// The unsent bytes are counted only for the steward, which may close the connection early if memory is short.
 		_ = unsent.Count(s.account, s.out.box.Unsent())
 		if !s.out.box.SendFarewell(farewell.Bytes()) && told == ErrStuck {
 			s.conn.Reset()

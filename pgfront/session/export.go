@@ -5,7 +5,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// exportVersion exposes the version column to pg_dump for a table that has the option key. Nothing else in a dump
+// exportVersion exposes the version column to pg_dump for a table that has the option "key". Nothing else in a dump
 // records the order of a key's rows.
 func (q *QuerySession) exportVersion(d *relation.Desc) {
 	if d.IsTable() && d.Key != nil && !d.Key.Unique && pgcatalog.Exports(q) {

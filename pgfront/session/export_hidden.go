@@ -30,7 +30,7 @@ const (
 // hiddenStreams stands for the streams that a pg_dump session may not see.
 type hiddenStreams struct{ *Resolver }
 
-// exist reports whether the session is pg_dump's, and its role may not see some stream.
+// exist reports whether the session belongs to pg_dump, and some stream is hidden from the session's role.
 func (h hiddenStreams) exist() bool {
 	if !pgcatalog.IsDump(h.session.view) || h.session.access.SeesAll() {
 		return false
@@ -43,7 +43,7 @@ func (h hiddenStreams) exist() bool {
 	return false
 }
 
-// addTo adds the table that stands for the hidden streams to a list, if there are any.
+// addTo adds the placeholder table to a list of relations, if any streams are hidden.
 func (h hiddenStreams) addTo(list []relation.Relation) []relation.Relation {
 	if !h.exist() {
 		return list

@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Follow counts the session as a follower of the stream, until end is called.
+// Follow counts the session as a follower of the stream, until the returned function is called.
 func (s readingSession) Follow(id replication.StreamID) (end func()) {
 	s.conn.CapUnsent(s.node.cfg.UnsentCap())
 	s.followers++
@@ -46,8 +46,8 @@ func (q *QuerySession) AwaitTails(ctx context.Context, ready <-chan struct{}) er
 	})
 }
 
-// awaitEntries flushes the rows produced so far, and calls wait. It interrupts wait to send each heartbeat, and when
-// a FETCH has waited long enough. at is zero when waiting for several streams.
+// awaitEntries flushes the rows produced so far, and calls the function wait. It interrupts that function to send each
+// heartbeat, and when a FETCH has waited long enough. The place is zero if the session waits for several streams.
 func (s *Session) awaitEntries(ctx context.Context, at reading.Place, wait func(context.Context) error) error {
 	if err := s.out.MustHaveNoGaps(); err != nil {
 		return err
@@ -118,8 +118,8 @@ func (s *Session) beatIfDue(at reading.Place, idleSince time.Time) (next time.Ti
 // parameters silently, so it does not disturb the application.
 const heartbeatStatus = "walle.heartbeat"
 
-// heartbeat sends the client the last committed entry of a stream that this node knows of, but at most limit. r may
-// be nil.
+// heartbeat sends the client the id of the stream's last committed entry, as far as this node knows. The id is capped
+// at the given limit. r may be nil.
 func (s *Session) heartbeat(r *reading.Stream, limit replication.EntryID) error {
 	tail := ""
 	if r != nil {

@@ -21,11 +21,11 @@ type followedStreams struct {
 
 type followedStream struct {
 	followers int
-	warns     bool // the client wants to hear warnings
-	cutOff    bool // at the last check
+	warns     bool // the client wants to receive warnings
+	cutOff    bool // the node was cut off at the last check
 }
 
-// add counts a follower of a stream, until remove.
+// add counts a follower of a stream, until the method remove is called.
 func (f *followedStreams) add(id replication.StreamID, warns bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -48,8 +48,8 @@ func (f *followedStreams) remove(id replication.StreamID) {
 	}
 }
 
-// checkReach reports whether this node is connected to a majority of each stream. It warns of the streams that it has
-// lost since the last check, and sends nothing to other nodes.
+// checkReach reports whether this node is connected to a majority of each stream. It warns the client about the streams
+// whose majority has become unreachable since the last check, and sends nothing to other nodes.
 func (f *followedStreams) checkReach() (reachesAll bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

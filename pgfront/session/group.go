@@ -23,22 +23,25 @@ import (
 // shown the ids or the term, and a statement may have relied on a key being free. The other fields record such promises and
 // conditions, so that the append either keeps them or fails.
 //
-// The first statement that appends opens the group, which resets all fields but repeats. The group is reset again when its
-// append starts, its implicit transaction fails, or its transaction ends. A savepoint is a copy of it. A trial is a dry run
-// of some rows at the sequencer, to find their conflicts before COMMIT. It has a group of its own, which is never appended.
+// The first statement that appends opens the group, which resets all fields except g.repeats. The group is reset again
+// when its append starts, its implicit transaction fails, or its transaction ends. A savepoint is a copy of it. A trial
+// is a dry run of some rows at the sequencer, to find their conflicts before COMMIT. It has a group of its own, which
+// is never appended.
 type Group struct {
-	// claim or shared is the stream, as Open or openShared has set it. A group with rows has exactly one of the two.
+	// claim and shared identify the group's stream. Open sets the first, and openShared sets the second. A group with
+	// rows has exactly one of the two.
 	claim  *Claim
 	shared *SharedStream
 
 	// payloads are the rows, in the order of their entries. Their bytes never change, since savepoints, trials and the
 	// append share them. There are at most MaxGroupRows.
 	payloads [][]byte
-	// bytes is the size of payloads, at most MaxGroupBytes. A trial does not keep it.
+	// bytes is the size of payloads, at most MaxGroupBytes. The group of a trial does not maintain this field.
 	bytes int
-	// spooled counts the rows before payloads that a running COPY has in its spool. It is 0 between statements.
+	// spooled counts the earlier rows that a running COPY has moved to its spool. It is 0 between statements.
 	spooled int
-	// inserts are the statements that the rows count for in the statistics, once the outcome is known.
+	// inserts records which statement has added which rows, so that the statistics can count the rows once the outcome
+	// is known.
 	inserts usage.Inserts
 
 	// The following fields are used only for a claimed stream.
@@ -66,8 +69,8 @@ type Group struct {
 	planned sequencer.Planned
 	// witness is the first row with a generated value that identifies it. Cut resets it together with that row.
 	witness sequencer.Witness
-	// keyed finds rows by their keys. It is nil until a statement of a block needs it, and again when the table gets a key.
-	// Savepoints share it, so a rollback truncates it.
+	// keyed finds rows by their keys. It is nil until a statement of a block needs it, and becomes nil again when the
+	// table gets a key. Savepoints share it, so a rollback truncates it.
 	keyed *keyedRows
 	// vetted is the entry up to which the rows are known not to conflict with the stream: see pendingRows.vet.
 	vetted replication.EntryID
@@ -82,7 +85,7 @@ func (g *Group) Bytes() int { return g.bytes }
 // RowsFrom returns the rows after the first n. The caller must not change them, or use the list after a Cut.
 func (g *Group) RowsFrom(n int) [][]byte { return g.payloads[n:] }
 
-// Claim returns nil for a shared stream.
+// Claim returns the claim of the group's stream, or nil for a shared stream.
 func (g *Group) Claim() *Claim { return g.claim }
 
 // First returns the id that the first row of a claimed stream is going to get.
@@ -94,8 +97,9 @@ func (g *Group) Renumber() { g.first = g.claim.Next() }
 // Promise notes that the client has given a row its id.
 func (g *Group) Promise() { g.promised = true }
 
-// PromiseRow returns the id of row n for RETURNING, and binds the append to that id. If stamped is set, the row also
-// has the term and, if dated is set, the time: see told.
+// PromiseRow returns the id of row n for RETURNING, and binds the append to that id. If the parameter stamped is true,
+// the result also has the term. If the parameter dated is true as well, the result also has the time. See the method
+// told.
 func (g *Group) PromiseRow(n int, stamped, dated bool) EntryRow {
 	g.promised = true
 	row := EntryRow{id: g.first}
@@ -106,8 +110,8 @@ func (g *Group) PromiseRow(n int, stamped, dated bool) EntryRow {
 	return row
 }
 
-// CountSince adds the rows of a postponed INSERT to its statistics. rows and bytes are the group's size before that
-// INSERT.
+// CountSince adds the rows of a postponed INSERT to its statistics. The parameters rows and bytes give the group's size
+// before that INSERT.
 func (g *Group) CountSince(rows, bytes int, outcomes *usage.Outcomes) {
 	if len(g.payloads) > rows {
 		g.inserts.Add(rows, outcomes)
@@ -123,9 +127,9 @@ func (g *Group) desc() *state.Desc {
 	return g.claim.Desc()
 }
 
-// told returns the id and the term of the group's first entry, to be shown to the client. It includes the time if
-// dated is true in this call or was in an earlier one. From then on the append must use these values or fail. See
-// group_date.go.
+// told returns the id and the term of the group's first entry, to be shown to the client. It includes the time if the
+// parameter dated is true in this call, or was true in an earlier call. From then on the append must use these values
+// or fail. See group_date.go.
 func (g *Group) told(dated bool) EntryRow {
 	g.promised = true
 	now := g.claim.Stamp()
@@ -170,7 +174,7 @@ func (g *Group) Open(c *Claim) error {
 	return nil
 }
 
-// openShared is Open for a shared stream. began is the time of day at which the statement started.
+// openShared is Open for a shared stream. The parameter began is the time of day at which the statement started.
 func (g *Group) openShared(to *SharedStream, began time.Time) error {
 	switch {
 	case g.Empty():
@@ -199,7 +203,7 @@ func (g *Group) errOtherStream(other *state.Desc) error {
 		WithHint("Commit before you append to the second one, or use autocommit.")
 }
 
-// setRule gives a rule to the rows after the first n, which have none yet.
+// setRule assigns an ON CONFLICT rule to the rows after the first n. Those rows have no rule yet.
 func (g *Group) setRule(n int, rule rowRule) {
 	g.rules = append(g.rules, make([]rowRule, n-len(g.rules))...)
 	for range g.payloads[n:] {
@@ -239,7 +243,8 @@ func (g *Group) Cut(n int) {
 	}
 }
 
-// rollbackTo returns to the rows of a savepoint. What the client has been told of those rows since then stays true.
+// rollbackTo restores the rows of a savepoint. Whatever the client has been told about those rows since the savepoint
+// remains binding.
 func (g *Group) rollbackTo(saved Group) {
 	if !saved.Empty() && saved.claim == g.claim {
 		saved.promised, saved.stamp = g.promised, g.stamp

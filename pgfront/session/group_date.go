@@ -22,9 +22,9 @@ import (
 // So a transaction block learns the date of its rows only if it asks for their stamp, and then takes no more rows.
 // Statements that are sent together may learn it, unless further rows could depend on something newer.
 
-// showsDate reports whether a scan of the transaction's own rows must fix their appended_at. In a block, it must only
-// if the query selects term and appended_at and no declared column. The command walle outbox runs such a query to
-// record what it is about to commit. Other queries rarely care about the time, and fixing it would keep their
+// showsDate reports whether a scan of the transaction's own rows must fix their appended_at. In a block, that is
+// necessary only if the query selects term and appended_at and no declared column. The command walle outbox runs such a
+// query to record what it is about to commit. Other queries rarely care about the time, and fixing it would keep their
 // transactions from inserting more rows.
 func (s *Session) showsDate(spec *relation.ScanSpec) bool {
 	if !s.tx.block || !spec.Uses(reading.AppendedColumn) {
@@ -34,8 +34,8 @@ func (s *Session) showsDate(spec *relation.ScanSpec) bool {
 	return onlyStamp && !spec.Needs(reading.AppendedColumn)
 }
 
-// CheckUndated returns an error if the group's appended_at is already fixed, and the next rows may depend on
-// something that happened later. late means that the rows come from a query or from COPY.
+// CheckUndated returns an error if the group's appended_at is already fixed, and the next rows may depend on something
+// that happened later. The parameter late means that the rows come from a query or from COPY.
 func (s *Session) CheckUndated(late bool) error {
 	g, r := &s.tx.group, s.out.reply
 	if g.Empty() || !g.isDated() {

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// IDColumns are those that a sequencer assigns.
+// IDColumns are the columns whose values a sequencer assigns.
 var IDColumns = []string{"entry_id", "term", "appended_at", state.VersionColumn}
 
 // EntryRow holds the system columns of an entry: its id, term and time.
@@ -19,15 +19,15 @@ type EntryRow struct {
 	at   query.Value
 }
 
-// With returns the entry's whole row, with data decoded into the columns after the system columns. The row has width
-// columns.
+// With returns the entry's whole row: the system columns, followed by the columns that are decoded from the given data.
+// The parameter width is the number of columns in the row.
 func (e EntryRow) With(data []byte, decoder *rowcodec.Decoder, width int) ([]query.Value, error) {
 	row := make([]query.Value, width)
 	row[reading.EntryColumn], row[reading.TermColumn], row[reading.AppendedColumn] = datum.Int(int64(e.id)), datum.Int(int64(e.term)), e.at
 	return row, decoder.Decode(data, row[reading.DataColumn:])
 }
 
-// only returns some of IDColumns, given by their indices.
+// only returns the values of those IDColumns whose indices are given.
 func (e EntryRow) only(columns []int, version int64) []query.Value {
 	ids := [...]query.Value{Number(e.id), Number(e.term), e.at, Number(version)}
 	row := make([]query.Value, len(columns))

@@ -28,7 +28,8 @@ func checkLength(kind byte, size int) error {
 	return nil
 }
 
-// costOf returns how many bytes of memory each byte of a message needs, including everything decoded from it.
+// costOf returns how much memory a message needs for each of its bytes, including everything that is decoded from the
+// message.
 func costOf(kind byte) int64 {
 	switch kind {
 	case 'Q', 'P':

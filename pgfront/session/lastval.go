@@ -16,7 +16,8 @@ import (
 // LastEntryStatus is the parameter that COMMIT reports.
 const LastEntryStatus = "walle.last_entry_id"
 
-// reportLastEntry tells the client the last entry that its COMMIT has appended to a shared stream; 0 is none.
+// reportLastEntry tells the client the last entry that its COMMIT has appended to a shared stream; 0 means that the
+// COMMIT has appended nothing.
 func reportLastEntry(s *Session, last replication.EntryID) {
 	value := ""
 	if last != 0 {
@@ -40,7 +41,7 @@ func (q *QuerySession) LastEntry(stream query.OID) (id int64, ok bool, err error
 		}
 	}
 	table := cmp.Or(stream, q.Counters.latest)
-	id, ok = q.Counters.current[table] // it stays if the table is dropped
+	id, ok = q.Counters.current[table] // the value remains even if the table is dropped
 	if _, counts := q.Counters.find(table); ofCounter && (counts || (ok && stream == 0)) {
 		return id, ok, nil
 	}

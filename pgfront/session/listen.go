@@ -31,7 +31,7 @@ type listener struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 
-	// The session's goroutine owns these. See Channels.settle.
+	// The session's goroutine owns the following fields. See Channels.settle.
 	tentative bool // LISTEN is not committed yet, so a rollback ends the listener
 	leaving   bool // UNLISTEN is not committed yet, so a commit ends the listener
 }
@@ -39,8 +39,7 @@ type listener struct {
 // feed waits for the next event on a channel, and notifies the client. It may also return without an event.
 type feed func(context.Context) error
 
-// channelChange is a LISTEN or UNLISTEN of a transaction block, which takes
-// effect when that commits.
+// channelChange is a LISTEN or UNLISTEN of a transaction block, which takes effect when the block commits.
 type channelChange struct {
 	channel string // "" is every channel
 	desc    state.Desc
@@ -49,8 +48,8 @@ type channelChange struct {
 }
 
 // Channels are what a session listens to. A transaction block changes them when it commits. Without a block, LISTEN
-// takes effect at once, so that no commit is missed between it and a read in the same batch. UNLISTEN waits for the
-// end of the batch, so that no commit is missed if the batch fails.
+// takes effect at once, so that no commit is missed between the LISTEN and a read in the same batch. UNLISTEN waits for
+// the end of the batch, so that no commit is missed if the batch fails.
 type Channels struct {
 	session   *Session
 	listening map[string]*listener // by channel
@@ -158,7 +157,7 @@ func (cs *Channels) apply(ctx context.Context, c channelChange) error {
 			return nil
 		}
 		tentative = !serves
-		cs.close(c.channel) // after UNLISTEN too, since a new listener tells the present writer again
+		cs.close(c.channel) // close it even after UNLISTEN, because a new listener announces the present writer again
 	}
 	if len(cs.listening) >= maxChannels && cs.staying() >= maxChannels {
 		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: fmt.Sprintf("a session cannot listen to more than %d channels", maxChannels)}
@@ -225,7 +224,7 @@ func (cs *Channels) names() []string {
 	})
 }
 
-// listenPause is how long to wait after no replica could say what is committed.
+// listenPause is how long a listener waits before it tries again, if no replica could say what is committed.
 const listenPause = 500 * time.Millisecond
 
 // run notifies the client of each event, until ctx is cancelled or the stream is dropped.
@@ -274,7 +273,7 @@ func (l *listener) hasEnded() bool {
 	}
 }
 
-// ended says why there will be no more notifications.
+// ended tells the client why there will be no more notifications.
 func (l *listener) ended(why *pgerror.Error) {
 	l.session.out.Notify("WARNING", why)
 }

@@ -13,8 +13,9 @@ import (
 // commitFeed tells a listener of the commits of its stream.
 type commitFeed struct {
 	*listener
-	batch   time.Duration // the minimum time between two notifications
-	history *engine.Pin   // a pin without bounds; it only detects a recovery, which wakes the permit
+	batch time.Duration // the minimum time between two notifications
+	// A pin without bounds. It serves only to detect a recovery, which interrupts the permit's wait.
+	history *engine.Pin
 	seen    replication.EntryID
 }
 

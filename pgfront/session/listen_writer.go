@@ -51,7 +51,7 @@ func (f *writerFeed) tell(w status.Writer) {
 		f.notify("{}")
 		return
 	}
-	payload, _ := json.Marshal(struct { // numbers and strings cannot fail
+	payload, _ := json.Marshal(struct { // encoding numbers and strings cannot fail
 		Term   uint64 `json:"term"`
 		Writer string `json:"writer"`
 		Node   string `json:"node"`

@@ -9,7 +9,7 @@ import (
 )
 
 // Meter counts the work of one session: for the node's metrics, for its role, and for each statement. The session's
-// goroutine owns it, but any goroutine may call read and appended.
+// goroutine owns it, but any goroutine may call the methods read and appended.
 type Meter struct {
 	session *Session
 	node    *metrics.Meters
@@ -19,10 +19,10 @@ type Meter struct {
 	slow      atomic.Int64 // log_min_duration_statement, as a time.Duration
 	readBytes atomic.Int64
 
-	// These are about the running statement.
+	// The following fields describe the running statement.
 	cost     usage.Cost
 	buffered int           // the transaction's rows when the statement began
-	stalled  time.Duration // socket.Conn.StalledInAll at its start
+	stalled  time.Duration // the value of socket.Conn.StalledInAll when the statement began
 	idle     time.Duration // time not counted as work: see WaitFor and AddIdle
 }
 
@@ -45,9 +45,9 @@ func (m *Meter) Begin() {
 	m.buffered, m.stalled, m.idle = len(g.payloads), s.conn.StalledInAll(), 0
 }
 
-// WaitFor calls wait, which blocks for new entries or jobs, and leaves the blocked time out of the statement's
-// statistics. Such a wait costs nothing and can be arbitrarily long, so counting it would hide the statements that
-// really keep a node busy. Time spent computing inside wait still counts.
+// WaitFor calls the given function, which blocks for new entries or jobs. WaitFor leaves the blocked time out of the
+// statement's statistics. Such a wait costs nothing and can be arbitrarily long, so counting it would hide the
+// statements that really keep a node busy. Time spent computing inside wait still counts.
 func (m *Meter) WaitFor(wait func()) {
 	turns := m.session.life.Turns()
 	began, computed := time.Now(), turns.Computed()
@@ -67,16 +67,17 @@ func (m *Meter) AddRows(n int64) { m.cost.Rows += n }
 // Rows returns the total of the running statement's AddRows calls.
 func (m *Meter) Rows() int64 { return m.cost.Rows }
 
-// AddIdle leaves a wait for another client out of the running statement's time.
+// AddIdle excludes the time spent waiting for another client from the running statement's time.
 func (m *Meter) AddIdle(wait time.Duration) { m.idle += wait }
 
-// End records what a statement has done since Begin. earlier is the suspended call that this Execute continued, or
-// nil. If the statement has more rows, End returns only the suspended call, for the next Execute to continue.
+// End records what a statement has done since Begin. The parameter earlier is the suspended call that this Execute
+// continued, or nil. If the statement has more rows, End returns only the suspended call, for the next Execute to
+// continue.
 func (m *Meter) End(stmt usage.Form, earlier *Call, hasMore bool, took time.Duration, err error) (outcomes *usage.Outcomes, suspended *Call) {
 	s, g := m.session, &m.session.tx.group
 	m.cost.ReadBytes += m.readBytes.Load()
 	m.CountGroup(g)
-	if err != nil || m.cost.Entries <= 0 { // such as a COMMIT, which empties the group
+	if err != nil || m.cost.Entries <= 0 { // the count can be negative, as after a COMMIT, which empties the group
 		m.cost.Entries, m.cost.AppendedBytes = 0, 0
 	}
 	if err != nil {
@@ -96,7 +97,7 @@ func (m *Meter) End(stmt usage.Form, earlier *Call, hasMore bool, took time.Dura
 		suspended = new(c)
 	} else {
 		if inserts {
-			c.cost.Rows = 0 // those of RETURNING count once they are appended
+			c.cost.Rows = 0 // the rows of RETURNING count only once they are appended
 		}
 		outcomes = c.Record()
 	}
@@ -124,8 +125,8 @@ func (m *Meter) read(bytes int) {
 // maxSlowAppends limits how many log lines about slow appends may wait to be written. Further lines are dropped.
 const maxSlowAppends = 256
 
-// appended counts a committed append. An INSERT has usually ended before its append begins, so a slow append gets a line
-// of its own. The caller may be the goroutine that owns the stream, which must not wait for the log.
+// appended counts a committed append. An INSERT has usually ended before its append begins, so a slow append gets a log
+// line of its own. The caller may be the goroutine that owns the stream, which must not wait for the log.
 func (m *Meter) appended(stream string, entries, bytes int, took time.Duration) {
 	m.node.Appended(entries, bytes, took)
 	m.role.Appended(bytes)

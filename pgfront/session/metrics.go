@@ -38,7 +38,7 @@ func countSharedAppend(m *Meter, req sequencer.Request, r sequencer.Result, took
 	m.appended(req.Name, entries, bytes, took)
 }
 
-// countFailedAppend counts an append that has ended with err, unless that is nil or a cancellation.
+// countFailedAppend counts an append that has ended with err, unless err is nil or a cancellation.
 func countFailedAppend(m *metrics.Meters, err error) {
 	if err == nil {
 		return
@@ -68,7 +68,7 @@ func (n *Node) countError(err error) *pgerror.Error {
 	return told
 }
 
-// endOfClaim returns why c has ended. revoked is the permission error that ended it, or nil.
+// endOfClaim returns why c has ended. The parameter revoked is the permission error that ended it, or nil.
 func endOfClaim(c *Claim, revoked error) metrics.ClaimEnd {
 	switch kind := engine.KindOf(c.Err()); {
 	case kind == engine.KindNoStream, engine.KindOf(revoked) == engine.KindNoStream:

@@ -55,7 +55,7 @@ func ErrNoRelation(stmt sql.Statement, n sql.Name) *pgerror.Error {
 	return &pgerror.Error{Code: pgerrcode.UndefinedTable, Message: fmt.Sprintf("relation \"%s\" does not exist", full), Position: stmt.Position(n.Location)}
 }
 
-// Stream finds the stream that a statement names, and checks that the session has the privileges in needs.
+// Stream finds the stream that a statement names, and checks that the session has the given privileges.
 func (s *Session) Stream(ctx context.Context, stmt sql.Statement, n sql.Name, needs rights.Privileges) (state.Desc, error) {
 	desc, err := s.streamNamed(ctx, stmt, n, s.node.cfg.Catalog.Stream)
 	if t, _ := s.tx.draft.changes().Table(desc.ID); err == nil && (IsNew(&desc) || t.LosesName()) {

@@ -61,8 +61,8 @@ type Sessions interface {
 	IsStopping() bool
 }
 
-// NewNode fills in the defaults of c, and keeps a copy of it. grammar has the statements that package sql does not know by
-// itself.
+// NewNode fills in the defaults of c, and keeps a copy of it. The parameter grammar lists the statements that package
+// sql does not know by itself.
 func NewNode(c *Config, sessions Sessions, grammar []sql.Syntax) (*Node, error) {
 	if err := c.complete(); err != nil {
 		return nil, err
@@ -120,5 +120,5 @@ func (n *Node) Turns() *turn.Scheduler      { return n.turns }
 func (n *Node) Relays() *relay.Proxy        { return n.relays }
 func (n *Node) Activity() *activity.Cluster { return n.activity }
 
-// WatchPauses notices when the whole process has not run, until stop is closed.
+// WatchPauses detects periods in which the whole process has not run. It returns when stop is closed.
 func (n *Node) WatchPauses(stop <-chan struct{}) { n.pauses.watch(stop) }

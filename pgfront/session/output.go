@@ -57,8 +57,8 @@ type Output struct {
 	role     atomic.Uint32 // the rights.OID of current_user
 }
 
-// These add messages, as those of wire.Buffer do. The slice that Begin returns starts with the earlier messages, so its caller
-// must only append to it.
+// The following methods add messages, as the methods of wire.Buffer do. The slice that Begin returns starts with the
+// earlier messages, so its caller must only append to it.
 
 func (o *Output) Send(m pgproto3.BackendMessage)         { o.buf.Send(m) }
 func (o *Output) Begin(kind byte) (buf []byte, mark int) { return o.buf.Begin(kind) }
@@ -133,8 +133,8 @@ func (o *Output) Gathers() int {
 	return spillEarlyAt
 }
 
-// spillWithin is spill in the middle of a result. It may block for long, because the client may stop reading a large
-// result.
+// spillWithin is like spill, but for the middle of a result. It may block for a long time, because the client may stop
+// reading a large result.
 func (o *Output) spillWithin(g *Group) error {
 	if o.reply != nil || o.Len() < o.Gathers() {
 		return o.spill(g)
@@ -166,7 +166,7 @@ func (o *Output) spill(g *Group) error {
 	switch {
 	case o.reply.hasGaps():
 		return o.chargeForGaps()
-	case o.reply.isRevisable(): // enough for RETURNING *, with the data in hex
+	case o.reply.isRevisable(): // this limit is enough for RETURNING *, with the data in hex
 		limit = spillReplyAt + 2*g.bytes + idRowBytes*len(g.payloads)
 	case o.reply != nil:
 		limit = spillReplyAt
@@ -220,7 +220,7 @@ func sendNotice(out *wire.Buffer, severity string, e *pgerror.Error) {
 	})
 }
 
-// SendColumns answers Describe; nil fields say that there are no rows.
+// SendColumns answers a Describe message. If fields is nil, the answer says that the statement returns no rows.
 func (o *Output) SendColumns(fields []query.Field, formats []int16) error {
 	if fields == nil {
 		o.Send(&pgproto3.NoData{})
@@ -241,7 +241,7 @@ func (o *Output) RetractColumns(fields []query.Field, formats []int16) bool {
 	return found
 }
 
-// SendRowDescription describes rows; formats are as Bind gave them.
+// SendRowDescription sends a RowDescription message. The formats are those of the Bind message.
 func (o *Output) SendRowDescription(fields []query.Field, formats []int16) error {
 	buf, mark := o.Begin('T')
 	buf = binary.BigEndian.AppendUint16(buf, uint16(len(fields)))

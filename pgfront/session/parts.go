@@ -20,7 +20,8 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// The parts of a session, as statements reach them. The type Session says who may use each, and when.
+// These methods give statements access to the parts of a session. The comments on the type Session say who may use each
+// part, and when.
 
 func (s *Session) Node() *Node                 { return s.node }
 func (s *Session) Cluster() *cluster.View      { return s.node.cluster }
@@ -57,7 +58,8 @@ func (s *Session) Meter() StatementMeter     { return &s.meter }
 func (s *Session) Unlimited() StatementWaits { return &s.unlimited }
 func (s *Session) Protocol() Running         { return s.protocol }
 
-// StatementOutput is what a statement may do with the Output. It can add no message other than a notice, and remove none.
+// StatementOutput is what a statement may do with the Output. A statement can add no message other than a notice, and
+// cannot remove any message.
 type StatementOutput interface {
 	Notice(severity string, e *pgerror.Error)
 	Notify(severity string, e *pgerror.Error)
@@ -67,7 +69,8 @@ type StatementOutput interface {
 	AwaitAppends(context.Context) error
 }
 
-// StatementLife is what a statement may do with the lifecycle.Lifecycle. It can neither begin nor end a statement.
+// StatementLife is what a statement may do with the lifecycle.Lifecycle. The interface has no methods that begin or end
+// a statement.
 type StatementLife interface {
 	Running() context.Context
 	Await() (end func())

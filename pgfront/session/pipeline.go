@@ -46,10 +46,11 @@ type Pipeline struct {
 type clientState uint8
 
 const (
-	inRequest  clientState = iota // the message continues a request
-	mayWait                       // it starts a request, and had not arrived by the last ReadyForQuery
-	isAhead                       // it starts a request, and had already arrived by then
-	isFarAhead                    // a request had arrived by then, perhaps after messages of noRequest
+	inRequest clientState = iota // the message continues a request
+	// The message starts a request, and had not arrived when the last ReadyForQuery was sent.
+	mayWait
+	isAhead    // the message starts a request, and had already arrived at that time
+	isFarAhead // a request had arrived at that time, perhaps behind messages that noRequest lists
 )
 
 // noRequest lists the message types that do not count as pipelined requests: a Flush after Sync, and the rest of a
@@ -110,8 +111,8 @@ func (p *Pipeline) MayGiveID(g *Group) error {
 		WithHint(failure.NothingAppended + "Read all answers and the new entries, then decide what to append.")
 }
 
-// ConfirmFor runs confirm, which asks other nodes for the columns that an INSERT into target needs. If target is a
-// shared stream, a failure counts as a failed append, so the appends pipelined after it fail too.
+// ConfirmFor runs the given function, which asks other nodes for the columns that an INSERT into the target needs. If
+// the target is a shared stream, a failure counts as a failed append, so the appends pipelined after it fail too.
 func (p *Pipeline) ConfirmFor(target *state.Desc, confirm func() error) error {
 	if !target.Shared {
 		return confirm()
@@ -127,7 +128,7 @@ func (p *Pipeline) ConfirmFor(target *state.Desc, confirm func() error) error {
 	return err
 }
 
-// hasWaited reports whether the client may have read all answers before it sent the request that begins.
+// hasWaited reports whether the client may have read all answers before it sent the request that is now beginning.
 func (p *Pipeline) hasWaited() bool {
 	return p.next == mayWait && p.out.Len() == 0 && p.out.box.Empty()
 }

@@ -32,7 +32,7 @@ const (
 	minBacklog, maxBacklog = 32 << 10, 16 << 20
 )
 
-// presence is what a session knows of when its client was connected.
+// presence records when a session's client was last known to be connected.
 type presence struct {
 	session *Session
 	seen    time.Time // when the client was last known to be connected
@@ -60,7 +60,7 @@ func (p *presence) check(ctx context.Context) error {
 		return nil
 	}
 	if !peer.Closed && answersProbe(ctx, s, peer, silence) {
-		p.seen = time.Now() // and so after the pause
+		p.seen = time.Now() // this time is later than the end of the last pause
 		return nil
 	}
 	if ctx.Err() != nil {
@@ -70,7 +70,7 @@ func (p *presence) check(ctx context.Context) error {
 		Detail: "The append has expired: its client seems to be gone."}
 }
 
-// note updates seen from the socket's current state. New data do not always prove that the client is connected. After
+// note updates p.seen from the socket's current state. New data do not always prove that the client is connected. After
 // a pause of the node, or if the socket may have been full at the last check, the data may be old, with a FIN still
 // queued behind them.
 func (p *presence) note(now time.Time, peer socket.Peer, paused bool) {
@@ -92,8 +92,8 @@ func (p *presence) note(now time.Time, peer socket.Peer, paused bool) {
 // probe is a notice, because that is the only message that all drivers accept during COPY.
 var probe = &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: "checking that the client is still connected"}
 
-// answersProbe sends a probe, and reports whether the client's socket is still open. before is the socket's state
-// just before the probe.
+// answersProbe sends a probe, and reports whether the client's socket is still open. The parameter before is the
+// socket's state from just before the probe.
 func answersProbe(ctx context.Context, s *Session, before socket.Peer, silence time.Duration) bool {
 	s.out.Notify("DEBUG", probe)
 	ctx, cancel := context.WithTimeout(ctx, silence)
@@ -104,7 +104,7 @@ func answersProbe(ctx context.Context, s *Session, before socket.Peer, silence t
 		case !known || peer.Closed:
 			return false
 		case peer.Acknowledged > before.Acknowledged, peer.Blocked:
-			// A socket closed with unread data would have sent a reset.
+			// If the client had closed its socket with unread data, its machine would have sent a reset.
 			return true
 		}
 	}

@@ -35,15 +35,16 @@ type Running interface {
 	// CheckUnpinned checks for an outdated plan, as Pin does. It is for a statement that shows a stream's columns
 	// without reading the stream.
 	CheckUnpinned() error
-	// VisitFollowing passes the statements that have arrived behind the running one to accept, until accept returns
-	// false. An unknown statement is passed as nil. VisitFollowing never waits for the client, and may stop early. It
-	// returns the offset in the client's input up to which the messages were accepted.
+	// VisitFollowing calls the function accept for each statement that has arrived behind the running one, until that
+	// function returns false. An unknown statement is passed as nil. VisitFollowing never waits for the client, and may
+	// stop early. It returns the offset in the client's input up to which the messages were accepted.
 	VisitFollowing(running sql.Statement, accept func(sql.Statement) bool) (until int64)
 }
 
 // Portals has the portals and cursors of a session. They follow its transaction and its savepoints, which count from 0.
 type Portals interface {
-	// ReadHeld reads the rows that cursors WITH HOLD need after a commit. Once that has succeeded, KeepHeld keeps them.
+	// ReadHeld reads the rows that cursors WITH HOLD need after a commit. Once the commit has succeeded, KeepHeld keeps
+	// those cursors.
 	ReadHeld(context.Context) error
 	KeepHeld()
 	// EndTransaction closes all portals and cursors that KeepHeld has not kept.
@@ -59,8 +60,8 @@ type ReadAhead interface {
 	// UndecidedRows returns the rows with ON CONFLICT whose trials are still running. It returns nil unless the
 	// running INSERT may be postponed. The rows join the transaction's group once their trials accept them.
 	UndecidedRows() *Group
-	// Await returns the result of the running INSERT, which finish computes once the trial is answered. If the INSERT
-	// may be postponed, Await returns a placeholder immediately.
+	// Await returns the result of the running INSERT, which the callback finish computes once the trial is answered. If
+	// the INSERT may be postponed, Await returns a placeholder immediately.
 	Await(ctx context.Context, trial *Group, finish func(context.Context) (*Result, error)) (*Result, error)
 }
 

@@ -30,8 +30,8 @@ type QuerySession struct {
 
 }
 
-// seenRoles caches the roles as the session sees them (seen), with the catalog's roles from which they were derived
-// (of).
+// seenRoles caches the roles as the session sees them, in the field seen. The field "of" holds the catalog's roles from
+// which they were derived.
 type seenRoles struct{ of, seen *rights.State }
 
 // Rights implements pgcatalog.SessionRights.
@@ -51,7 +51,8 @@ func (q *QuerySession) BackendPID() int32      { return q.session.pid }
 func (q *QuerySession) Style() query.Style     { return q.style }
 func (q *QuerySession) ServerStart() time.Time { return q.session.node.started }
 
-// TransactionTime is when the transaction began. A plan that reads 'now' may be the first to ask.
+// TransactionTime returns when the transaction began. The first call may come during planning, for a literal such as
+// 'now'.
 func (q *QuerySession) TransactionTime() time.Time {
 	q.readClock = true
 	tx := &q.session.tx
@@ -144,7 +145,7 @@ func (q *QuerySession) TempTotals() (files, bytes int64) { return q.session.temp
 // ScanCounts implements pgcatalog.SessionStreams.
 func (q *QuerySession) ScanCounts() *pgcatalog.ScanCounts { return &q.session.node.scans }
 
-// streamOfOID finds the stream that has an OID, or whose index has it.
+// streamOfOID finds the stream that has the given OID, or that has an index with that OID.
 func streamOfOID(now *state.Snapshot, oid query.OID) (state.Desc, bool) {
 	if id, ok := pgcatalog.CreatedIndexID(oid); ok {
 		return now.StreamOfIndexID(state.IndexID(id))

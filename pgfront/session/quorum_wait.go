@@ -13,7 +13,7 @@ import (
 type quorumWaits struct {
 	settings *settings.Session
 	box      *outbox.Outbox
-	until    time.Time // when to stop waiting; zero: nothing waits
+	until    time.Time // when to stop waiting; zero if nothing is waiting
 }
 
 // rest is called when the client has stopped sending. It resets the deadline, so the next statement gets the full
@@ -29,7 +29,8 @@ func (w *quorumWaits) bound(ctx context.Context) (context.Context, context.Cance
 	return context.WithDeadline(ctx, w.until)
 }
 
-// committed waits until entry id, which c has sent, is committed. If the wait times out, the error is 08007.
+// committed waits until the entry with the given id, which c has sent, is committed. If the wait times out, the error
+// is 08007.
 func (w *quorumWaits) committed(ctx context.Context, c *Claim, id replication.EntryID) error {
 	if c.Commit() >= id {
 		return c.AwaitCommit(ctx, id)

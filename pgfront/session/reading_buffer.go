@@ -58,7 +58,7 @@ func (s readingBuffer) Rows(ctx context.Context, own reading.OwnRows, spec relat
 	if g.shared != nil {
 		return s.pending(own.Stream, n).decoded(ctx, spec, own.Commit)
 	}
-	s.out.reply.fixTerm() // the term in these rows cannot be revised together with that in RETURNING
+	s.out.reply.fixTerm() // unlike the term in RETURNING, the term in these rows cannot be revised later
 	entry, decoder := g.told(s.showsDate(&spec)), rowcodec.NewDecoder(desc.Schema, nil)
 	for _, data := range g.payloads[:n] {
 		if id := int64(entry.id); id >= spec.Entries.From && id <= spec.Entries.To {

@@ -47,7 +47,7 @@ func (s *Session) mayRead(rel relation.Relation) error {
 			return err
 		}
 	}
-	return s.access.MayReadSystem(rel.Desc()) // most show only what the session may see
+	return s.access.MayReadSystem(rel.Desc()) // most system relations show only what the session may see
 }
 
 // readingSession implements reading.Client.

@@ -44,7 +44,7 @@ func (s *Session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
 	return [][]query.Value{{datum.String(string(dump)), datum.String(string(removed))}}, err
 }
 
-// mustReadAll refuses a view to the roles that may not read all data.
+// mustReadAll returns an error for a view unless the session's role may read all data.
 func (s *Session) mustReadAll(snapshot *state.Snapshot, view *relation.Desc) error {
 	if a, ok := snapshot.Rights().Actor(s.access.Role()); ok && a.Has(rights.PgReadAllData) {
 		return nil

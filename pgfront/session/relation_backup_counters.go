@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// backupCountersDesc is walle.backup_counters, which serves walle backup like walle.backup_catalog. It has a row for each
-// counter, with its state.Counted.Interrupted, and its state.SavedCounter as JSON. The saved counter covers only the
-// entries that the backup has read before it reads this view.
+// backupCountersDesc is walle.backup_counters, which, like walle.backup_catalog, exists for the command walle backup.
+// It has a row for each counter, with its state.Counted.Interrupted, and its state.SavedCounter as JSON. The saved
+// counter covers only the entries that the backup has read before it reads this view.
 var backupCountersDesc = &relation.Desc{
 	Schema: SchemaWalle, Name: "backup_counters", Kind: relation.KindView,
 	Columns: []relation.Column{{Name: "stream_id", Type: datum.Int8OID}, {Name: "interrupted", Type: datum.Int8OID}, {Name: "counter", Type: datum.TextOID}},

@@ -30,28 +30,29 @@ import (
 //	Output.discard   the append will not succeed
 type reply struct {
 	outbox.Ticket
-	// out is the session's output. After queue, the reply uses only those of its methods that any goroutine may call.
+	// out is the session's output. After Output.queue, the reply uses only those of its methods that any goroutine may
+	// call.
 	out *Output
 	// from is the offset in the output at which the reply begins. It is 0 after a flush, which has sent everything
 	// before the reply.
 	from int
 	// results is nil unless a statement shows values that the append assigns, such as ids. ROLLBACK resets it, and so
-	// does queue if the messages are final. So a queued reply has results if and only if it has gaps.
+	// does Output.queue if the messages are final. So a queued reply has results if and only if it has gaps.
 	results *results
 	// reports is a copy of the reply's ParameterStatus messages, which an error must not replace. It only grows.
 	reports []byte
 
-	// The session sets the following once, at the Sync and before the append starts. From then on the goroutine that resolves
-	// the append reads them, as does the outbox's.
+	// The session sets the following fields once, at the Sync and before the append starts. From then on they are read
+	// by the goroutine that resolves the append, and by the outbox's goroutine.
 	stream  replication.StreamID // names the stream in the error of an abandoned wait
 	series  *sequencer.Session   // abandoned together with the wait; nil unless the stream is shared
 	inserts usage.Inserts        // the statements whose statistics record the outcome
 	rows    int                  // the number of rows in the group
 
-	// messages is the whole output at the Sync, so from and the spans are offsets in it. queue sets it, and hands it to the
-	// outbox's goroutine.
+	// messages is the whole output at the Sync, so r.from and the spans are offsets into it. Output.queue sets this
+	// field, and hands it to the outbox's goroutine.
 	messages []byte
-	inline   [32]byte // for messages: enough for the answer to one INSERT
+	inline   [32]byte // memory for the field messages, which is enough for the answer to one INSERT
 }
 
 // hasGaps reports whether some spans cannot be written before the append. r may be nil.
@@ -133,7 +134,8 @@ func ErrAbandoned(stream replication.StreamID) error {
 		Detail: "The statement was cancelled while it waited for its quorum."}
 }
 
-// openReply returns the reply of the transaction. If there is none yet, it begins here.
+// openReply returns the reply of the transaction. If there is no reply yet, one begins at the current end of the
+// output.
 func (o *Output) openReply() *reply {
 	if o.reply == nil {
 		o.reply = &reply{out: o, from: o.Len()}
@@ -145,7 +147,7 @@ func (o *Output) openReply() *reply {
 // append's outcome is known.
 func (o *Output) BeginReply() { o.openReply() }
 
-// HasGaps reports whether nothing can be sent before the transaction's append.
+// HasGaps reports whether the output has gaps, so that nothing can be sent before the transaction's append.
 func (o *Output) HasGaps() bool { return o.reply.hasGaps() }
 
 // report tells the client the value of a parameter.
@@ -165,7 +167,7 @@ func (o *Output) queue() bool {
 	}
 	r.messages = append(r.inline[:0], o.buf.Bytes()...)
 	o.release()
-	o.buf.Reset() // first, or a large buffer would be kept while Queue waits
+	o.buf.Reset() // reset the buffer first, so that a large buffer is not kept while Queue waits
 	return o.box.Queue(r) == nil
 }
 

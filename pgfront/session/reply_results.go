@@ -25,22 +25,23 @@ import (
 // results, the session rewrites them and appends again.
 //
 // For a shared stream only the sequencer knows the values. The results are left as gaps in the output, and nothing is
-// sent until the gaps are filled. A client that needs such a result before the Sync gets an error. To append early
-// for it would break up the transaction.
+// sent until the gaps are filled. A client that needs such a result before the Sync gets an error. Appending early for
+// such a client would break up the transaction.
 type results struct {
 	list    []*insertResult // in the order of their rows
 	spans   []span          // in the order of the messages
 	known   bool            // the results' rows are known, or predicted
-	exposed bool            // they cannot be revised any more
+	exposed bool            // the results cannot be revised any more
 	flushed bool            // the client may have seen some of them
 
 	outcome sequencer.Result // the append's outcome, for the next call of evaluate
 	growth  int              // about how many bytes the gaps of a queued reply will have
 }
 
-// Returning is an INSERT as a reply needs it, to write its result once the append has assigned what that shows.
+// Returning is what a reply needs from an INSERT in order to write the INSERT's result, once the append has assigned
+// the values that the result shows.
 type Returning interface {
-	// Target is the stream, as the statement was planned for it.
+	// Target returns the stream as it was when the statement was planned.
 	Target() *state.Desc
 	HasReturning() bool
 	// Columns describe the rows of RETURNING.
@@ -52,27 +53,27 @@ type Returning interface {
 	RowOf(e EntryRow, data []byte) ([]query.Value, error)
 }
 
-// insertResult is the result of one INSERT among results.
+// insertResult is the result of one INSERT in a reply.
 type insertResult struct {
 	all      *results
 	plan     Returning
-	from, to int // its rows in the group
+	from, to int // the range of the INSERT's rows in the group
 
 	deferred query.Deferred  // nil unless RETURNING has to be evaluated
-	early    [][]query.Value // for each row, what RETURNING has evaluated at the INSERT; or nil
+	early    [][]query.Value // for each row, the values that RETURNING has evaluated while the INSERT ran; or nil
 
 	appended int64
-	rows     [][]query.Value // of RETURNING; a portal that sends predicted rows shares them
-	written  int             // how many of rows have been written
+	rows     [][]query.Value // the rows of RETURNING; a portal that sends predicted rows shares them
+	written  int             // how many of those rows have been written
 }
 
-// span is where the answer to one Execute is in the messages of a reply.
+// span is the place in a reply's messages that holds the answer to one Execute.
 type span struct {
 	result   *insertResult
 	from, to int
 	most     int64 // the row limit of the Execute; 0 means no limit
 	formats  []int16
-	encoder  encode.Rows // with the settings at that Execute
+	encoder  encode.Rows // the encoder with the settings that applied at that Execute
 }
 
 const (
@@ -93,10 +94,10 @@ func (r *reply) addResult(result *insertResult) {
 	r.results.list = append(r.results.list, result)
 }
 
-// PredictedResult returns the result of an INSERT into a claimed stream, in an implicit transaction. The INSERT has
-// added the group's rows from index start on. rows are the RETURNING rows with the predicted term, and revise
-// recomputes a row if the term increases. fixesTerm means that the rows cannot be recomputed, so the append must use
-// the predicted term.
+// PredictedResult returns the result of an INSERT into a claimed stream, in an implicit transaction. The INSERT's rows
+// begin at the index start in the group. The parameter rows holds the RETURNING rows with the predicted term, and the
+// function revise recomputes a row if the term increases. If fixesTerm is true, the rows cannot be recomputed, so the
+// append must use the predicted term.
 func (s *Session) PredictedResult(plan Returning, start int, rows [][]query.Value, revise query.Deferred, fixesTerm bool) *Result {
 	out := RowResult(InsertTag, rows...)
 	out.insert = &insertResult{plan: plan, from: start, to: len(s.tx.group.payloads), rows: rows,
@@ -108,8 +109,9 @@ func (s *Session) PredictedResult(plan Returning, start int, rows [][]query.Valu
 	return out
 }
 
-// DeferredResult is PredictedResult for a shared stream, where the result has to wait for the append. early holds the
-// RETURNING values that were evaluated at the INSERT, and rest evaluates the remaining ones. Both may be nil.
+// DeferredResult is PredictedResult for a shared stream, where the result has to wait for the append. The parameter
+// early holds the RETURNING values that were evaluated during the INSERT, and the parameter rest evaluates the
+// remaining values. Both may be nil.
 func (s *Session) DeferredResult(plan Returning, start int, early [][]query.Value, rest query.Deferred) *Result {
 	insert := &insertResult{plan: plan, from: start, to: len(s.tx.group.payloads), early: early, deferred: rest}
 	s.out.openReply().addResult(insert)
@@ -135,7 +137,8 @@ func (r *Result) Expose() {
 	}
 }
 
-// NoteSent notes that the messages after the offset from answer an Execute of r, in case they have to be written again.
+// NoteSent records that the messages from the given offset on answer an Execute of r, in case they have to be written
+// again.
 func (o *Output) NoteSent(r *Result, from int, most int64, formats []int16) {
 	if r.insert != nil {
 		r.insert.all.addSpan(span{result: r.insert, from: from, to: o.Len(), most: most, formats: formats, encoder: o.encoder})
@@ -152,14 +155,14 @@ func (o *Output) SendOrLeaveGap(ctx context.Context, deferred *Result, most int6
 	switch {
 	case r.all.known: // a later statement has made the session append
 		return at.write(ctx, &o.buf)
-	case o.reply == nil || o.reply.results != r.all: // an error has dropped its rows
+	case o.reply == nil || o.reply.results != r.all: // an error has dropped the INSERT's rows
 		return failure.ErrInFailed
 	}
 	r.all.addSpan(at)
 	return o.chargeForGaps()
 }
 
-// chargeForGaps counts the memory of output that has gaps, with what they will need.
+// chargeForGaps charges the session for output that has gaps, including the memory that filling the gaps will need.
 func (o *Output) chargeForGaps() error {
 	switch size := o.Len() + len(o.reply.results.spans)*idRowBytes; {
 	case size > maxBehindGap:
@@ -179,15 +182,15 @@ func (o *Output) MustHaveNoGaps() error {
 	return nil
 }
 
-// prepareGaps prepares the reply so that the outbox's goroutine can fill its gaps after the append. rows is the size
-// of the group. It returns false if only the session can fill the gaps.
+// prepareGaps prepares the reply so that the outbox's goroutine can fill its gaps after the append. The parameter rows
+// is the number of rows in the group. It returns false if only the session can fill the gaps.
 func (o *Output) prepareGaps(rows int) bool {
 	all := o.reply.results
 	evaluates := func(at span) bool { return at.result.plan.HasReturning() && at.result.plan.OnlyIDs() == nil }
 	if rows > maxQueuedRows || o.Len() > maxQueuedBytes || slices.ContainsFunc(all.spans, evaluates) {
 		return false
 	}
-	for i, at := range all.spans { // the session goes on using its own codec
+	for i, at := range all.spans { // each span gets a copy of the codec, because the session goes on using its own
 		all.spans[i].encoder = at.encoder.Detached()
 	}
 	all.growth = idRowBytes * rows
@@ -214,7 +217,7 @@ func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
 	o := &all.outcome
 	row, next := 0, EntryRow{id: o.First, term: o.Term, at: datum.Time(o.AppendedAt)}
 	for _, r := range all.list {
-		r.appended, r.rows, r.written = 0, r.rows[:0], 0 // in place, for the portal
+		r.appended, r.rows, r.written = 0, r.rows[:0], 0 // reuse the slice, because the portal shares it
 		for ; row < r.to; row++ {
 			version := int64(0)
 			if o.Versions != nil {
@@ -262,7 +265,8 @@ func (r *insertResult) complete(ctx context.Context, payloads [][]byte, index in
 	return r.deferred(ctx, row, early)
 }
 
-// write adds messages to out, with the spans written anew. Afterwards their offsets are those in out.
+// write copies the messages to the given buffer, and writes the spans anew on the way. Afterwards the spans' offsets
+// refer to that buffer.
 func (all *results) write(ctx context.Context, out *wire.Buffer, messages []byte) error {
 	copied := 0
 	for i := range all.spans {

@@ -46,9 +46,11 @@ func (r *Reservation) hold(ctx context.Context, loan *memory.Loan, size int64) e
 	return r.releaseAfter(ctx, err)
 }
 
-// Borrow is hold for short-lived work on a message. The memory does not count toward the role's quota.
+// Borrow is like the method hold, but for short-lived work on a message. The memory does not count toward the role's
+// quota.
 func (r *Reservation) Borrow(ctx context.Context, size int64) error {
-	if err := r.charge.Count(r.account, max(1, r.charge.Bytes())); err != nil { // at least 1 byte, so that held is true
+	// Charge at least 1 byte, so that the reservation counts as held.
+	if err := r.charge.Count(r.account, max(1, r.charge.Bytes())); err != nil {
 		return err
 	}
 	return r.releaseAfter(ctx, r.message.Await(ctx, min(size, r.most)))
@@ -86,7 +88,7 @@ func (r *Reservation) Keep() error {
 	return r.account.Role().Check()
 }
 
-// HoldInput makes room for a row of COPY of which size bytes have arrived.
+// HoldInput reserves memory for a row of COPY. The parameter size is how many bytes of the row have arrived.
 func (r *Reservation) HoldInput(ctx context.Context, size int) error {
 	need := copyCost * int64(size)
 	if size <= wire.ShortMax || need <= r.message.Bytes() {
@@ -95,7 +97,7 @@ func (r *Reservation) HoldInput(ctx context.Context, size int) error {
 	return r.hold(ctx, &r.message, max(need, 2*r.message.Bytes()))
 }
 
-// HoldRow makes room for a row that is sent, if it is large.
+// HoldRow reserves memory for a row that is about to be sent, if the row is large.
 func (r *Reservation) HoldRow(ctx context.Context, row []query.Value) error {
 	size := 0
 	for _, v := range row {
@@ -114,7 +116,7 @@ func (r *Reservation) holdOutput(ctx context.Context, size int) error {
 // pageLender lends an account's memory to the scans of package engine.
 type pageLender struct {
 	account *memory.Account
-	purpose memory.Purpose // of large entries
+	purpose memory.Purpose // the purpose to which large entries are charged
 }
 
 func (l *pageLender) NewLoans() (large, ahead engine.Loan) {

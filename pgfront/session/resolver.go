@@ -23,7 +23,7 @@ import (
 // again each time the plan runs.
 type Resolver struct {
 	session  *Session
-	snapshot *state.Snapshot // nil: whatever is current
+	snapshot *state.Snapshot // if nil, the resolver uses the current catalog
 	used     []Dependency
 	// refreshed means that the snapshot is as fresh as possible.
 	refreshed bool
@@ -46,11 +46,12 @@ type Resolver struct {
 	// doubt is set if the node could not refresh its catalog. It is the error to return instead of "does not exist"
 	// for an unknown stream, and instead of a list of streams.
 	doubt *pgerror.Error
-	// lacking is a name for which walle.read() has found no stream, and so does not know the columns.
+	// lacking is a name for which walle.read() has found no stream, so that its columns are unknown.
 	lacking string
 }
 
-// NewResolver returns the resolver of a plan that is made with a catalog. With nil, it always uses the current catalog.
+// NewResolver returns the resolver for a plan that is made with the given catalog. If the catalog is nil, the resolver
+// always uses the current one.
 func (s *Session) NewResolver(known *state.Snapshot) *Resolver {
 	return &Resolver{session: s, snapshot: known}
 }
@@ -64,8 +65,8 @@ func (r *Resolver) Follows() bool { return r.follows }
 // HasRowType reports whether the plan uses a relation as a type.
 func (r *Resolver) HasRowType() bool { return r.hasRowType }
 
-// AsksOthers reports whether the plan had to ask other nodes about names or columns, or will have to each time it
-// runs.
+// AsksOthers reports whether the plan had to ask other nodes about names or columns, or will have to ask them each time
+// it runs.
 func (r *Resolver) AsksOthers() bool {
 	return r.refreshed || r.listed || r.confirmed != nil || r.follows || r.NeedsFreshColumns()
 }
@@ -245,7 +246,8 @@ func (r *Resolver) TablesOfCounter(name string) (tables []string) {
 	return tables
 }
 
-// streamOwning finds the stream that has an OID, or an index with that OID. isOfStream is false if no stream can have it.
+// streamOwning finds the stream that has the given OID, or that has an index with that OID. isOfStream is false if the
+// OID cannot belong to any stream.
 func (r *Resolver) streamOwning(oid query.OID) (desc state.Desc, found, isOfStream bool) {
 	if id, ok := pgcatalog.CreatedIndexID(oid); ok {
 		desc, found = r.Now().StreamOfIndexID(state.IndexID(id))
@@ -313,19 +315,20 @@ func (r *Resolver) Pages(name string) relation.Pages {
 	if !found {
 		planned, r.lacking = state.Desc{Name: name}, name
 		r.used = append(r.used, Dependency{Name: name, mayLack: true})
-	} else if r.snapshot != nil { // otherwise lookup notes nothing
+	} else if r.snapshot != nil { // without a snapshot, the method lookup records no dependency
 		r.used[len(r.used)-1].mayLack = true
 	}
 	return r.session.reads.Pages(planned, r.session.DescribeStream(planned))
 }
 
-// Dependency is a stream that a plan was made for. The plan is void once its
-// name means another stream, or its columns or indexes change.
+// Dependency is a stream that a plan was made for. The plan becomes invalid when the stream's name comes to mean
+// another stream, or when the stream's columns or indexes change.
 type Dependency struct {
-	Name     string
-	ID       replication.StreamID
-	schema   *state.Schema
-	indexes  uint64 // the checksum of the stream's indexes; ignored if consumer is set
-	consumer string // through which the statement has found the stream; "" if by its name
-	mayLack  bool   // the plan stays valid if the session finds no stream, and says why when it runs
+	Name    string
+	ID      replication.StreamID
+	schema  *state.Schema
+	indexes uint64 // the checksum of the stream's indexes; ignored if consumer is set
+	// The consumer through which the statement has found the stream; "" if it has used the stream's name.
+	consumer string
+	mayLack  bool // the plan stays valid if the session finds no stream, and says why when it runs
 }

@@ -18,8 +18,8 @@ import (
 
 // A node's copy of the catalog may lag behind. This file decides when a plan needs a fresh one.
 
-// mayBeOfColumns reports whether outdated names, types or rules of columns can have caused an error. That leaves out
-// conflicts of keys, versions and ids, which the stream's writer has decided.
+// mayBeOfColumns reports whether outdated names, types or rules of columns can have caused an error. It returns false
+// for conflicts of keys, versions and ids, because the stream's writer has decided those.
 func mayBeOfColumns(err error) bool {
 	told, ok := errors.AsType[*pgerror.Error](err)
 	if !ok {
@@ -66,7 +66,7 @@ func (r *Resolver) JudgeRefusal(target *state.Desc, refusal error) error {
 }
 
 // NewerCatalog returns a newer catalog with which to plan a statement again, or nil. It looks for one if a stale
-// catalog may have caused the error failed, or if the statement needs fresh columns or names.
+// catalog may have caused the given error, or if the statement needs fresh columns or names.
 //
 // If the node cannot rule out that its catalog is stale, doubt is the error to report instead of failed. Programs
 // treat "column does not exist" as their own bug, and would not retry.
@@ -118,8 +118,8 @@ func refsOf(deps []Dependency) (names []state.Ref) {
 	return names
 }
 
-// Confirm returns a catalog that is fresh for some streams. If it gets none in time, it returns what this node knows, and
-// an error.
+// Confirm returns a catalog that is up to date for the given streams. If it cannot get one in time, it returns the
+// catalog that this node knows, together with an error.
 func (r *Resolver) Confirm(timeout time.Duration, deps []Dependency) (*state.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(r.session.life.Running(), r.session.node.cfg.Engine.Patience.For(timeout))
 	defer cancel()
@@ -178,7 +178,7 @@ func (n *Node) caughtUp() bool {
 	}
 }
 
-// LookupTimeout limits a question to the catalog without which a statement cannot go on.
+// LookupTimeout limits a request to the catalog if the statement cannot continue without the answer.
 const LookupTimeout = reading.LookupTimeout
 
 // freshCatalog returns a catalog that includes every change committed before the call.
@@ -187,12 +187,12 @@ func (n *Node) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
 	return fresh, failure.Ended(ctx, err)
 }
 
-// ListTimeout limits a question to the catalog if a statement can go on with what this node knows.
+// ListTimeout limits a request to the catalog if the statement can continue with what this node already knows.
 const ListTimeout = time.Second
 
 // refreshList refreshes the catalog before streams are listed, because the list must reflect every change made on any
-// node before the call. If the refresh fails, Doubt returns an error. If only names some streams and all of them are
-// independent, asking their members is enough.
+// node before the call. If the refresh fails, Doubt returns an error. If the arguments name some streams, and all of
+// those streams are independent, asking their members is enough.
 func (r *Resolver) refreshList(only ...state.Ref) {
 	if r.snapshot == nil || r.refreshed || r.listed {
 		return
@@ -215,7 +215,7 @@ func (r *Resolver) refreshList(only ...state.Ref) {
 	r.snapshot = s.Catalog()
 }
 
-// refreshFound is refreshList for the arguments of Find. The OIDs of system objects need no question.
+// refreshFound is refreshList for the arguments of Find. The OIDs of system objects need no refresh.
 func (r *Resolver) refreshFound(oids []query.OID, names []string) {
 	var wanted []state.Ref
 	for _, name := range names {

@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Programs that start side by side send the same script, which creates tables if they are missing and gives them
+// Programs that start side by side send the same script, which creates tables if they are missing and inserts their
 // first rows. All but one of these transactions lose the race: they are "overtaken". If a transaction has arrived in
 // one Query, and its client has seen nothing of it, the session can roll it back and run its statements again, as if
 // the Query had arrived a moment later.
@@ -18,7 +18,8 @@ import (
 type restartPoint struct {
 	statement int // the index of the transaction's first statement
 	output    int // the length of the unsent messages
-	// These count effects that a rollback cannot undo. A restart is possible only while they are unchanged.
+	// The following fields count effects that a rollback cannot undo. A restart is possible only while the counts are
+	// unchanged.
 	flushes, appends, slotChanges int
 }
 
@@ -39,8 +40,8 @@ func (s Driver) OfferRestart(statement int, afterIrrevocable bool) {
 // ForbidRestart says that the transaction has done something which must not happen twice.
 func (s Driver) ForbidRestart() { s.batch.restart = nil }
 
-// Restart rolls the transaction back and removes its results, if err says that it was overtaken and the client has seen none of
-// them. It returns the statement of the Query with which to go on.
+// Restart rolls the transaction back and removes its results, if err says that it was overtaken and the client has seen
+// none of the results. It returns the index of the Query's statement at which to continue.
 func (s Driver) Restart(err error) (statement int, ok bool) {
 	p := s.batch.restart
 	told, _ := errors.AsType[*pgerror.Error](err)
@@ -53,6 +54,8 @@ func (s Driver) Restart(err error) (statement int, ok bool) {
 	s.batch.restarts++
 	s.out.release()
 	s.finish(true)
-	s.out.buf.Truncate(p.output) // only now: the client must get neither the report of a SET, nor that of its rollback
+	// Truncate only after the rollback, so that the client gets neither the report of a SET nor the report of its
+	// rollback.
+	s.out.buf.Truncate(p.output)
 	return p.statement, true
 }

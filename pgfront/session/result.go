@@ -14,7 +14,7 @@ import (
 
 // Result is the outcome of a successful statement: its rows, if any, and its command tag.
 type Result struct {
-	Rows    relation.Rows // nil: it returns none
+	Rows    relation.Rows // nil if the statement returns no rows
 	Tag     string
 	Counted bool // the tag ends in the number of rows
 	Urgent  bool // its rows are sent at once, even if more statements have arrived
@@ -23,7 +23,7 @@ type Result struct {
 	insert *insertResult
 }
 
-// HasRows reports whether the statement returns rows, even if there are none.
+// HasRows reports whether the statement is of a kind that returns rows, even if this result is empty.
 func (r *Result) HasRows() bool {
 	return r.Rows != nil || r.insert != nil && r.insert.plan.HasReturning()
 }
@@ -36,12 +36,12 @@ func (r *Result) EndTag(n int64) string {
 	return r.Tag
 }
 
-// RowResult is a result of rows that are all there. Its tag counts them.
+// RowResult returns a result whose rows are all in memory. Its tag includes the number of rows.
 func RowResult(tag string, rows ...[]query.Value) *Result {
 	return &Result{Rows: &RowList{Rows: rows}, Tag: tag, Counted: true}
 }
 
-// RowList is rows in memory.
+// RowList is a list of rows in memory.
 type RowList struct {
 	Rows [][]query.Value
 	row  []query.Value
@@ -67,6 +67,7 @@ func Number[N ~int | ~int64 | ~uint64](n N) query.Value { return datum.Int(int64
 // InsertTag is the tag of INSERT without its count.
 const InsertTag = "INSERT 0"
 
-// ErrResultChanged makes drivers prepare the statement again. They know it by its code and routine.
+// ErrResultChanged makes drivers prepare the statement again. Drivers recognize the error by its SQLSTATE and its field
+// Routine.
 var ErrResultChanged = &pgerror.Error{Code: pgerrcode.FeatureNotSupported,
 	Message: "cached plan must not change result type", Routine: "RevalidateCachedQuery"}

@@ -15,21 +15,21 @@ import (
 // stream. The scan stays open between statements, since a client may pipeline thousands of them. It is closed when
 // the client stops sending.
 type retries struct {
-	scan   engine.Scanner       // reads the stream that rows are compared with; nil: none
+	scan   engine.Scanner       // reads the stream with which the rows are compared; nil if no scan is open
 	stream replication.StreamID // the stream that scan reads
-	next   replication.EntryID  // what scan yields next
+	next   replication.EntryID  // the entry that the scan yields next
 }
 
 // close closes the scan, if one is open.
 func (r *retries) close() {
 	if r.scan != nil {
-		_ = r.scan.Close() // it was only read from
+		_ = r.scan.Close() // the scan has only read, so an error does not matter
 		r.scan = nil
 	}
 }
 
-// read returns the data of entry id, which is committed. Entries that
-// are asked for in their order are read in pages, wherever the replicas are.
+// read returns the data of the committed entry with the given id. If entries are requested in order, it reads them in
+// pages, from whichever nodes have the replicas.
 func (r *retries) read(ctx context.Context, e *engine.Engine, c *Claim, id replication.EntryID) ([]byte, error) {
 	if r.scan == nil || r.stream != c.Desc().ID || r.next != id {
 		r.close()
@@ -49,8 +49,8 @@ func (r *retries) read(ctx context.Context, e *engine.Engine, c *Claim, id repli
 	return r.scan.Entry().Data, nil
 }
 
-// EarlierRow returns the data of entry id, which precedes the next row of g. If the entry is not one of g's rows,
-// EarlierRow waits until it is committed, and reads it from the stream.
+// EarlierRow returns the data of the entry with the given id, which precedes the next row of g. If the entry is not one
+// of g's rows, EarlierRow waits until it is committed, and reads it from the stream.
 func (s *Session) EarlierRow(ctx context.Context, g *Group, id replication.EntryID) ([]byte, error) {
 	if id >= g.first {
 		return g.payloads[id-g.first], nil
@@ -61,13 +61,13 @@ func (s *Session) EarlierRow(ctx context.Context, g *Group, id replication.Entry
 	return s.retries.read(ctx, s.node.cfg.Engine, g.claim, id)
 }
 
-// HintNotCompared is for a row that ON CONFLICT cannot compare. Its code must not be 23505, which clients take for "not
-// stored".
+// HintNotCompared is the hint for a row that ON CONFLICT cannot compare. The error's code must not be 23505, which
+// clients understand as "not stored".
 const HintNotCompared = "An earlier attempt may have stored the row: find that out elsewhere before you append it as a new one. " +
 	"Keep entries for longer than clients retry."
 
-// WrongID returns the error that explains why the next row of g cannot be entry id. None of the session's appends is
-// in flight at that point.
+// WrongID returns the error that explains why the next row of g cannot have the given id. None of the session's appends
+// is in flight at that point.
 func (s *Session) WrongID(ctx context.Context, g *Group, id int64) error {
 	if id < 1 {
 		return &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("entry_id %d is not positive", id), Hint: "Entries are numbered from 1."}
@@ -77,7 +77,7 @@ func (s *Session) WrongID(ctx context.Context, g *Group, id int64) error {
 	if failed.Entry < g.Next() {
 		failed.Kind = engine.KindEntryExists
 	}
-	if failed.Entry < g.first { // it exists once a majority has it
+	if failed.Entry < g.first { // the entry exists only once a majority has it
 		if err := s.waits.committed(ctx, g.claim, failed.Entry); err != nil {
 			return err
 		}

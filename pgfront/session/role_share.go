@@ -38,7 +38,7 @@ func (n *Node) shareOf(role rights.OID) *roleShare {
 
 func quotaOf(roles *rights.State, role rights.OID) memory.Quota {
 	r, ok := roles.ByOID(role)
-	if !ok { // it was dropped, and its sessions are ending
+	if !ok { // the role was dropped, and its sessions are ending
 		return memory.Quota{}
 	}
 	return memory.Quota{Role: r.Name, Bytes: settings.QueryMemory(r), Superuser: r.Has(rights.Superuser)}
@@ -65,7 +65,7 @@ func (rs *roleShares) forgetDropped(now *rights.State) {
 	}
 }
 
-// openAccount makes the session count what it uses for the role that has logged in.
+// openAccount opens the session's memory account, which charges what the session uses to the role that has logged in.
 func (s *Session) openAccount() {
 	share := s.node.shareOf(s.access.SignedIn)
 	s.account, s.temp = share.memory.NewAccount(), share.temp

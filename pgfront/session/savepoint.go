@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// savepoint is a state of a transaction to go back to.
+// savepoint is a state of a transaction that ROLLBACK TO can restore.
 type savepoint struct {
 	name     string
 	group    Group
@@ -64,7 +64,7 @@ func (t *Transaction) keepSavepoints(a *memory.Account, n int) {
 	}
 }
 
-// findSavepoint returns the index of the latest one with that name.
+// findSavepoint returns the index of the latest savepoint with that name.
 func (t *Transaction) findSavepoint(name string) (int, error) {
 	for i, p := range slices.Backward(t.savepoints) {
 		if p.name == name {
@@ -87,7 +87,8 @@ func ReleaseSavepoint(_ context.Context, s *Session, stmt *sql.ReleaseSavepoint)
 	return nil
 }
 
-// RollbackTo drops the rows and the changes of tables that came after a savepoint. A failed transaction goes on.
+// RollbackTo drops the rows and the changes of tables that came after a savepoint. A failed transaction becomes usable
+// again.
 func RollbackTo(_ context.Context, s *Session, stmt *sql.RollbackTo) error {
 	if err := s.tx.MustBeBlock("ROLLBACK TO SAVEPOINT"); err != nil {
 		return err

@@ -30,14 +30,15 @@ import (
 // AddRow, and returns a Result. It sends nothing and appends nothing. When the client's Sync arrives, Driver.EndBatch
 // starts the append, and hands the answer to the outbox, which writes it once a quorum has the rows.
 //
-// A session would be simpler if it finished each statement before it read the next one, as a PostgreSQL backend does. But
-// then a client could have only one append in flight, and would get one append for each sync of the disks. So a session
-// goes on while its earlier transactions are undecided, and several fields exist for that: out keeps the answers in order,
-// pipeline stops the appends that were sent behind a failed one, and shared and claims keep the appends themselves in order.
+// A session would be simpler if it finished each statement before it read the next one, as a PostgreSQL backend does.
+// But then a client could have only one append in flight, and would get one append for each sync of the disks. So a
+// session goes on while its earlier transactions are undecided, and several fields exist for that. s.out keeps the
+// answers in order, s.pipeline stops the appends that were sent behind a failed one, and s.shared and s.claims keep the
+// appends themselves in order.
 //
 // The session's goroutine owns all fields, unless they say otherwise. Statements read them through parts.go.
 type Session struct {
-	// These are set when the client logs in, and never change. Any goroutine may read them.
+	// The following fields are set when the client logs in, and never change. Any goroutine may read them.
 	node           *Node
 	conn           *socket.Conn
 	pid            int32  // set before other sessions can find this one
@@ -47,7 +48,7 @@ type Session struct {
 	replicates     bool       // the client has connected for logical replication
 	audit          AuditTrail // made once the session has its pid
 
-	// These call back into the protocol layer (package pgfront). They never change either.
+	// The following fields call back into the protocol layer (package pgfront). They never change either.
 	protocol Conversation
 	portals  Portals
 	ahead    ReadAhead
@@ -70,9 +71,10 @@ type Session struct {
 	current context.Context
 	// ending caches the method value Driver.End, to avoid an allocation for each statement.
 	ending func()
-	// unlimited ends the waits for appends when the client has long been gone, or the server stops. That is final.
+	// unlimited ends the waits for appends when the client has been gone for a long time, or when the server stops.
+	// After that, the session never waits for an append again.
 	unlimited UnlimitedWaits
-	// meter measures the running statement, and begins anew with each.
+	// meter measures the running statement. It is reset for each statement.
 	meter Meter
 
 	// settings holds the parameters of SET. A rollback restores them. Each change calls SettingsChanged, which is the
@@ -84,30 +86,35 @@ type Session struct {
 	encoding encode.Text    // converts texts to and from the client's encoding; any goroutine may use it
 	// view is the session as package query sees it. It also has currval() and lastval(), which outlast transactions.
 	view *QuerySession
-	// toldVersions is what the client was told of the versions of tables. An entry lasts until it has proved outdated.
+	// toldVersions records what the client was told about the versions of tables. A record lasts until it turns out to
+	// be outdated.
 	toldVersions ToldVersions
 
 	// account counts all memory that the session keeps, for the role that has logged in. Close closes it last. Any
 	// goroutine may read it.
 	account      *memory.Account
 	temp         *tempfile.Space // that role's part of the temporary files
-	settingsKept memory.Charge   // the part of account for settings
-	pages        pageLender      // lends from account to scans
+	settingsKept memory.Charge   // the part of s.account that the settings use
+	pages        pageLender      // lends memory from s.account to scans
 	// reserved is the loan for the current large message or row. It ends with the batch at the latest.
 	reserved Reservation
 
-	// tx is the current transaction. There always is one: finish and endBlock replace it by an empty one.
+	// tx is the current transaction. A session always has a transaction, because the methods finish and endBlock
+	// replace it with an empty one.
 	tx Transaction
-	// reads reads streams for the statements. What it has pinned is in tx.reads, and ends with the transaction.
+	// reads is the Reader through which statements read streams. Its pins are kept in tx.reads, and end with the
+	// transaction.
 	reads reading.Reader
-	// batch is about the current Query, or the messages since the last Sync. It may span transactions. EndBatch resets it.
+	// batch describes the current Query, or the messages since the last Sync. A batch may span transactions. EndBatch
+	// resets it.
 	batch Batch
 	// pipeline notes at each ReadyForQuery whether the client has already sent more. A failure stops appends and ACKs until
 	// the client may have waited for all answers.
 	pipeline Pipeline
 	// cadence remembers the last append, and is never reset.
 	cadence cadence
-	// retries and waits serve statements that follow each other closely. Rest resets both when the client waits.
+	// retries and waits hold state for statements that follow each other closely. Rest resets both fields when the
+	// client waits.
 	retries retries
 	waits   quorumWaits
 
@@ -120,14 +127,16 @@ type Session struct {
 	// with the transaction.
 	shared SharedStreams
 
-	// channels are those of LISTEN. Each end of a transaction commits or rolls back their changes.
+	// channels holds the channels of LISTEN. Changes to them are committed or rolled back at the end of each
+	// transaction.
 	channels Channels
 	// followers counts the open scans that follow a stream. While there are any, the socket is capped, and the outbox has
 	// follower_timeout.
 	followers int
 	// followed says that the running statement has begun such a scan. TimeStatement resets it.
 	followed bool
-	// tailed has the streams of those scans, and listened those of channels. Any goroutine may use them.
+	// tailed holds the streams that those scans follow, and listened holds the streams of the LISTEN channels. Any
+	// goroutine may use both fields.
 	tailed, listened followedStreams
 
 	// slots has the replication slots that the session uses.
@@ -136,8 +145,8 @@ type Session struct {
 	slotChanges int
 }
 
-// NewSession makes the session of a client that has logged in, and returns its only Driver. The caller then gives it a pid
-// and calls Welcome, or else Abort.
+// NewSession makes the session of a client that has logged in, and returns its only Driver. The caller must then either
+// give the session a pid and call Welcome, or call Abort.
 func (n *Node) NewSession(c *login.Client, above Conversation, portals Portals, ahead ReadAhead) (_ Driver, err error) {
 	s := n.makeSession(c)
 	s.protocol, s.portals, s.ahead = above, portals, ahead
@@ -191,9 +200,10 @@ func (n *Node) makeSession(c *login.Client) *Session {
 // SetPID gives a new session its process number.
 func (s Driver) SetPID(pid int32) { s.pid = pid }
 
-// Welcome sends what the client of a new session hears first. secret is for its requests to cancel.
+// Welcome sends the first messages to the client of a new session. The parameter secret authenticates the client's
+// cancel requests.
 func (s Driver) Welcome(c *login.Client, secret int32) {
-	s.audit = newAuditTrail(s.driven) // now that it has a pid
+	s.audit = newAuditTrail(s.driven) // the audit trail needs the session's pid
 	c.Reader.Admit()
 	s.End()
 	c.Welcome(&s.out.buf)
@@ -202,7 +212,8 @@ func (s Driver) Welcome(c *login.Client, secret int32) {
 	s.SendReady()
 }
 
-// open makes the outbox, which has a goroutine, and the parts that wait for appends in it.
+// open creates the outbox, which starts a goroutine. It also creates the parts of the session that wait for the
+// outbox's appends.
 func (s *Session) open() {
 	limit := outbox.DefaultLimits
 	limit.LowMemory = func() bool { return s.account.Role().Crowded() }

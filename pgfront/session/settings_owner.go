@@ -68,7 +68,7 @@ func (s settingsOwner) CheckRole(name string) error {
 // CheckAuthorization is CheckRole for SET SESSION AUTHORIZATION. It considers only the login role, even if the
 // session has switched roles since.
 func (s settingsOwner) CheckAuthorization(name string) error {
-	// This would be indistinguishable from a RESET.
+	// Switching to the name with which the session logged in would be indistinguishable from a RESET.
 	if name == s.user && s.access.RoleNamed(name) != s.access.SignedIn {
 		return pgerror.Unsupported("SET SESSION AUTHORIZATION to role \"%s\" in this session", name).
 			WithDetail("The session has logged in under that name, but as %s.", rights.BootstrapName).
@@ -97,7 +97,8 @@ func (s settingsOwner) checkBecomes(name string, from rights.OID, may func(*righ
 	return may(a, to)
 }
 
-// RoleRequested gives the running statement a line in the audit trail, be it SET or a query that calls set_config.
+// RoleRequested gives the running statement a line in the audit trail, whether the statement is a SET or a query that
+// calls set_config.
 func (s settingsOwner) RoleRequested(name string) {
 	if a := &s.access; s.node.cfg.Audit && !slices.Contains(a.Requested, name) {
 		a.Requested = append(a.Requested, name)

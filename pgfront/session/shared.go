@@ -36,7 +36,7 @@ import (
 type SharedStreams struct {
 	session   *Session
 	sequencer *sequencer.Session                     // nil before the first append
-	last      map[replication.StreamID]*atomic.Int64 // the session's last entry in each, 0 if there is none
+	last      map[replication.StreamID]*atomic.Int64 // the session's last entry in each stream; 0 if there is none
 	latest    atomic.Int64                           // the session's last entry in any shared stream
 	marks     blockMarks
 
@@ -44,17 +44,18 @@ type SharedStreams struct {
 
 	expectedID string            // the setting shared_stream_id, which each append checks twice
 	writerName string            // the setting shared_writer
-	writer     *sequencer.Writer // nil if that is empty
+	writer     *sequencer.Writer // nil if writerName is empty
 }
 
 // SharedStream is a shared stream as a statement has found it.
 type SharedStream struct {
 	desc       state.Desc
-	name       string            // the name that the sequencer knows, even if the transaction has renamed the stream
-	isAdmitted bool              // a draft's commit has checked the permit and the quota, so skip those checks
-	permit     access.Permit     // the right to append; the session's goroutine owns it
-	last       *atomic.Int64     // its element of SharedStreams.last
-	writer     *sequencer.Writer // from shared_writer when the statement ran; a RESET may precede the commit
+	name       string        // the name that the sequencer knows, even if the transaction has renamed the stream
+	isAdmitted bool          // a draft's commit has checked the permit and the quota, so skip those checks
+	permit     access.Permit // the right to append; the session's goroutine owns it
+	last       *atomic.Int64 // its element of SharedStreams.last
+	// The writer that shared_writer named when the statement ran. A RESET may precede the commit.
+	writer *sequencer.Writer
 }
 
 func (to *SharedStream) mayAppend() error {
@@ -85,8 +86,8 @@ func (all *SharedStreams) open(desc *state.Desc) *SharedStream {
 		last: all.last[desc.ID], writer: all.writer}
 }
 
-// OpenGroup prepares the transaction's group for rows of a shared stream. kept is the result of an earlier call for
-// the same desc, or nil.
+// OpenGroup prepares the transaction's group for rows of a shared stream. The parameter kept is the result of an
+// earlier call for the same desc, or nil.
 func (all *SharedStreams) OpenGroup(desc *state.Desc, kept *SharedStream) (*SharedStream, error) {
 	return all.openGroup(all.session.tx.GroupOf(desc.ID), desc, kept)
 }
@@ -108,7 +109,8 @@ func (all *SharedStreams) openGroup(g *Group, desc *state.Desc, kept *SharedStre
 // Admit returns an error if the client of an open group seems to be gone: see presence.go.
 func (all *SharedStreams) Admit(ctx context.Context) error { return all.sequencer.Admit(ctx) }
 
-// lastEntry returns the last entry that the session has appended to a shared stream, or to any if stream is 0.
+// lastEntry returns the last entry that the session has appended to a shared stream, or to any shared stream if the id
+// is 0.
 func (all *SharedStreams) lastEntry(stream replication.StreamID) (id int64, ok bool) {
 	if stream == 0 {
 		id = all.latest.Load()
@@ -141,8 +143,8 @@ func (all *SharedStreams) request(g *Group) sequencer.Request {
 	return req
 }
 
-// start starts to append g, whose rows must not be changed afterwards. Unless it returns an error, it calls done
-// once, on any goroutine.
+// start starts to append g, whose rows must not be changed afterwards. Unless it returns an error, it calls the
+// callback done exactly once, on any goroutine.
 func (all *SharedStreams) start(ctx context.Context, g *Group, req sequencer.Request, done func(sequencer.Result)) error {
 	s, to, rules := all.session, g.shared, g.rules
 	meters, began := s.node.cfg.Metrics, time.Since(s.since)
@@ -228,7 +230,7 @@ type submission struct {
 	done  chan sequencer.Result
 }
 
-// submit is start for a caller that waits for the outcome.
+// submit is like the method start, but for a caller that waits for the outcome.
 func (all *SharedStreams) submit(ctx context.Context, g *Group, req sequencer.Request) submission {
 	done := make(chan sequencer.Result, 1)
 	err := all.start(ctx, g, req, func(r sequencer.Result) { done <- r })
@@ -247,7 +249,7 @@ func (s submission) await(ctx context.Context) (sequencer.Result, error) {
 	return r, r.Err
 }
 
-// setWriter follows the setting shared_writer.
+// setWriter applies a new value of the setting shared_writer.
 func (all *SharedStreams) setWriter(name string) {
 	if name == all.writerName {
 		return

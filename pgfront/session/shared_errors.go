@@ -68,13 +68,13 @@ func (n *Node) explainShared(desc *state.Desc, rules []rowRule, err error) error
 
 const messageBehind = "an earlier append of this pipeline has failed"
 
-// isBehind reports whether an error of explainShared only follows from that of another append.
+// isBehind reports whether an error from explainShared is merely the consequence of another append's failure.
 func isBehind(err error) bool {
 	told, ok := errors.AsType[*pgerror.Error](err)
 	return ok && told.Message == messageBehind
 }
 
-// ExplainSequencer is explainShared for a request that is no group of the transaction.
+// ExplainSequencer is like explainShared, but for a request that is not the transaction's group.
 func (n *Node) ExplainSequencer(desc *state.Desc, err error) error {
 	return n.explainShared(desc, nil, err)
 }
@@ -86,7 +86,7 @@ func errRowsOutdated(stream string) error {
 		WithHint(failure.NothingAppended + "Repeat the transaction.")
 }
 
-// errUndecided is the error for a dry run without an answer.
+// errUndecided is the error for a dry run that got no answer.
 func errUndecided(desc *state.Desc) error {
 	return &engine.Error{Op: "append", Stream: desc.ID, Kind: engine.KindNoQuorum, Hint: hintSharedNoQuorum,
 		Detail: "The sequencer did not say whether the rows have conflicts."}
@@ -108,8 +108,8 @@ func errUnexpectedStream(desc *state.Desc, expected string) error {
 		WithHint(failure.NothingAppended + "Look the stream up in walle.streams, or reset shared_stream_id.")
 }
 
-// errVersion is the error for a version that exists, or would leave a hole. Programs read the current version from its
-// facts, or from the end of its DETAIL. counted is as in rowRule.
+// errVersion is the error for a version that exists, or would leave a hole. Programs read the current version from the
+// error's facts, or from the end of its DETAIL. The parameter counted has the same meaning as rowRule.counted.
 func errVersion(desc *state.Desc, kind engine.Kind, e *sequencer.VersionError, counted bool) error {
 	told, problem := errDuplicate(desc), "already exists"
 	told.Hint = failure.NothingAppended + "Read the key's new entries, then try again with the next version."
@@ -182,7 +182,7 @@ func hintPartial(stream string) string {
 		"ALTER STREAM " + quote.Name(stream) + " SET (retries = 'row'). Otherwise read the key's new entries, and decide again."
 }
 
-// isHole reports whether errVersion has made err for a version that would leave a hole.
+// isHole reports whether err is the error that errVersion returns for a version that would leave a hole.
 func isHole(err error) bool {
 	told, ok := errors.AsType[*pgerror.Error](err)
 	return ok && told.Code == pgerrcode.InvalidParameterValue && told.Column == state.VersionColumn
@@ -202,7 +202,8 @@ func errUniqueViolation(stream, constraint string) *pgerror.Error {
 	return told
 }
 
-// describeKey begins a DETAIL about a version of a key, as PostgreSQL's about a unique index.
+// describeKey returns the beginning of a DETAIL about a version of a key. It is worded like PostgreSQL's DETAIL about a
+// unique index.
 func describeKey(desc *state.Desc, stored []byte, version int64) string {
 	key := &desc.Schema.Columns[desc.Schema.Key-1]
 	name, value := quote.Name(key.Name), rowcodec.KeyText(key, stored)

@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// SharedInsert is an INSERT into a shared stream, as the session needs it to find the conflicts of its rows. Rows count
-// from the statement's first.
+// SharedInsert is what the session needs from an INSERT into a shared stream in order to find the conflicts of its
+// rows. Row numbers count from the statement's first row.
 type SharedInsert interface {
 	Target() *state.Desc
 	// ConflictAction returns what ON CONFLICT asks for, and whether it names a key.
@@ -28,9 +28,8 @@ type SharedInsert interface {
 	BufferedResult(ctx context.Context, args []query.Value, payloads [][]byte) (*Result, error)
 }
 
-// TryInserted returns the result of an INSERT in a transaction block, or into a new table. The INSERT has added g's
-// rows from index start on. The client may act on the result before COMMIT, so a trial first checks the rows for
-// conflicts.
+// TryInserted returns the result of an INSERT in a transaction block, or into a new table. The INSERT's rows begin at
+// the index start in g. The client may act on the result before COMMIT, so a trial first checks the rows for conflicts.
 func (all *SharedStreams) TryInserted(ctx context.Context, p SharedInsert, args []query.Value, g *Group, start int) (*Result, error) {
 	action, _ := p.ConflictAction()
 	if tx := &all.session.tx; action != sequencer.Fail || !tx.deferred {
@@ -55,7 +54,7 @@ func (all *SharedStreams) TryInserted(ctx context.Context, p SharedInsert, args 
 	})
 }
 
-// SetRules gives the ON CONFLICT of a statement to its rows, which follow the first n.
+// SetRules assigns a statement's ON CONFLICT rule to the statement's rows, which follow the first n rows of the group.
 func (g *Group) SetRules(p SharedInsert, n int) {
 	action, hasTarget := p.ConflictAction()
 	g.setRule(n, rowRule{onConflict: action})
@@ -68,7 +67,8 @@ func (g *Group) SetRules(p SharedInsert, n int) {
 }
 
 // skipConflicts applies ON CONFLICT within a transaction block. The client gets the number of rows now, and may act on
-// it. So the rows that the sequencer would skip now are dropped, and the others must be appended, or COMMIT fails.
+// it. So the rows that the sequencer would skip now are dropped. The remaining rows must all be appended, and otherwise
+// COMMIT fails.
 func (all *SharedStreams) skipConflicts(ctx context.Context, p SharedInsert, args []query.Value, rows [][]byte) (*Result, error) {
 	s, g := all.session, all.session.tx.GroupOf(p.Target().ID)
 	trial := &Group{shared: g.shared, planned: g.planned}
@@ -107,8 +107,8 @@ func (g *Group) addWithRules(p SharedInsert, rows [][]byte) {
 	g.SetRules(p, len(g.payloads)-len(rows))
 }
 
-// addAccepted adds the statement's rows to the transaction, except those that the trial has skipped. They are the last
-// rows of the trial.
+// addAccepted adds the statement's rows to the transaction, except those that the trial has skipped. The statement's
+// rows are the last rows of the trial.
 func (all *SharedStreams) addAccepted(p SharedInsert, rows [][]byte, trial *Group, r sequencer.Result) error {
 	desc := p.Target()
 	action, _ := p.ConflictAction()

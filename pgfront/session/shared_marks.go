@@ -25,7 +25,7 @@ func (m *blockMarks) forTrial(s *Session, d *state.Desc) sequencer.Block {
 	return m.block
 }
 
-// endWith lets the request of the commit remove the marks.
+// endWith makes the commit's request remove the marks.
 func (m *blockMarks) endWith(req *sequencer.Request) {
 	if m.block != 0 && m.table.ID == req.Stream {
 		req.Block, req.EndsBlock, *m = m.block, true, blockMarks{}

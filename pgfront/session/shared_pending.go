@@ -32,8 +32,8 @@ func (s readingBuffer) pending(r *reading.Stream, n int) pendingRows {
 	return pendingRows{session: s.Session, stream: r, group: g, count: min(n, len(g.payloads))}
 }
 
-// decide applies ON CONFLICT to the rows of an implicit transaction, which normally leaves that to its commit. It must
-// run before the stream is read, so that the read includes every entry that has caused a row to be skipped.
+// decide applies ON CONFLICT to the rows of an implicit transaction, which normally does that only at its commit.
+// decide must run before the stream is read, so that the read includes every entry that has caused a row to be skipped.
 func (p pendingRows) decide(ctx context.Context) error {
 	g := p.group
 	undecided := func(rule rowRule) bool { return rule.onConflict != sequencer.Fail && !rule.skipped }
@@ -56,9 +56,8 @@ func (p pendingRows) decide(ctx context.Context) error {
 	return nil
 }
 
-// vet fails a read early if another session has taken the key or the version of a pending row. The read sees the
-// stream up to the entry with the id commit, and would otherwise return both rows. The transaction could not commit
-// anyway.
+// vet fails a read early if another session has taken the key or the version of a pending row. The read sees the stream
+// up to the given entry, and would otherwise return both rows. The transaction could not commit anyway.
 func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error {
 	g, shared := p.group, &p.session.shared
 	if commit <= g.vetted || shared.session.tx.deferred || !g.mayBeRefused() {
@@ -85,7 +84,8 @@ func (p pendingRows) vetSome(ctx context.Context, commit replication.EntryID, ro
 	return p.session.shared.try(ctx, trial).checkDuplicates(ctx)
 }
 
-// matching returns the pending rows that a scan must return. commit is the last committed entry that the scan sees.
+// matching returns the pending rows that a scan must return. The parameter commit is the last committed entry that the
+// scan sees.
 func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commit replication.EntryID) ([][]byte, error) {
 	if p.count == 0 || spec.Entries.To <= int64(commit) {
 		return nil, nil
@@ -103,7 +103,8 @@ func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commi
 	return rows, p.vet(ctx, commit)
 }
 
-// missingColumn returns the name of a column that a scan needs and some of the rows do not have yet, or "".
+// missingColumn returns the name of a column that the scan needs, but that some of the rows do not have yet. It returns
+// "" if there is no such column.
 func (p pendingRows) missingColumn(spec relation.ScanSpec, rows [][]byte) string {
 	if !spec.Entries.Full() {
 		return IDColumns[reading.EntryColumn]
@@ -122,7 +123,7 @@ func (p pendingRows) missingColumn(spec relation.ScanSpec, rows [][]byte) string
 }
 
 // withKeys returns the pending rows that ON CONFLICT has not skipped. If the scan asks for particular key values,
-// withKeys returns only the rows with those values, and some is true.
+// withKeys returns only the rows with those values, and sets its second result to true.
 func (p pendingRows) withKeys(spec *relation.ScanSpec) (rows [][]byte, some bool, err error) {
 	g := p.group
 	add := func(i int) {
@@ -152,7 +153,7 @@ func (p pendingRows) withKeys(spec *relation.ScanSpec) (rows [][]byte, some bool
 	return rows, true, nil
 }
 
-// decoded is matching, with the values of the rows.
+// decoded is like the method matching, but returns the decoded values of the rows.
 func (p pendingRows) decoded(ctx context.Context, spec relation.ScanSpec, commit replication.EntryID) ([][]query.Value, error) {
 	payloads, err := p.matching(ctx, spec, commit)
 	if err != nil || len(payloads) == 0 {
@@ -175,7 +176,7 @@ func (p pendingRows) decoded(ctx context.Context, spec relation.ScanSpec, commit
 	return rows, nil
 }
 
-// BufferedRows counts the rows of the transaction from start on, without those that ON CONFLICT skips.
+// BufferedRows counts the transaction's rows that begin at the index start, excluding those that ON CONFLICT skips.
 func (s *Session) BufferedRows(ctx context.Context, g *Group, start int) (int64, error) {
 	if err := (pendingRows{session: s, group: g, count: len(g.payloads)}).decide(ctx); err != nil {
 		return 0, err

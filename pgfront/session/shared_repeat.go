@@ -15,19 +15,20 @@ import (
 // But a block drops its skipped rows before COMMIT, so the session has to remember them and check the rule itself.
 type repeatedRow struct {
 	stream  replication.StreamID
-	key     string // as it is stored
+	key     string // the key in its stored form
 	version int64
 }
 
-// repeatedRows has the first such row of each stream. A block that has only skipped rows may go on with another stream.
+// repeatedRows holds the first repeatedRow of each stream. It covers several streams, because a block whose rows were
+// all skipped may continue with another stream.
 type repeatedRows []repeatedRow
 
 func (rows repeatedRows) index(stream replication.StreamID) int {
 	return slices.IndexFunc(rows, func(r repeatedRow) bool { return r.stream == stream })
 }
 
-// withFirst records the first row of req that was skipped as a retry, unless the stream already has such a record.
-// versions comes from the request's result.
+// withFirst records the first row of req that was skipped as a retry, unless the stream already has such a record. The
+// parameter versions comes from the request's result.
 func (rows repeatedRows) withFirst(desc *state.Desc, req sequencer.Request, versions []int64) repeatedRows {
 	if _, hasVersion := desc.Schema.VersionIndex(); !hasVersion || desc.Schema.IsUnique() || rows.index(desc.ID) >= 0 {
 		return rows

@@ -20,7 +20,7 @@ func (t *Transaction) AppendsElsewhere(desc *state.Desc) bool {
 	return !t.group.Empty() && t.group.desc().ID != desc.ID && !IsNew(desc)
 }
 
-// DropSkipped is called before rows are added for the stream next. If the group holds rows of another stream, and ON
+// DropSkipped is called before rows are added for the given stream. If the group holds rows of another stream, and ON
 // CONFLICT skips all of them, DropSkipped empties the group. This happens only in an implicit transaction, which
 // normally applies ON CONFLICT at its commit.
 func (s *Session) DropSkipped(ctx context.Context, next *state.Desc) error {
@@ -44,7 +44,8 @@ func (s *Session) DropSkipped(ctx context.Context, next *state.Desc) error {
 	return nil
 }
 
-// OpenSpare returns a group for the rows of one INSERT with ON CONFLICT, while the transaction AppendsElsewhere.
+// OpenSpare returns a group for the rows of one INSERT with ON CONFLICT, while the transaction's own group holds rows
+// of another stream (see AppendsElsewhere).
 func (all *SharedStreams) OpenSpare(desc *state.Desc) (*Group, error) {
 	spare := new(Group)
 	_, err := all.openGroup(spare, desc, nil)

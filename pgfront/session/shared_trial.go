@@ -34,8 +34,8 @@ func VersionOf(schema *state.Schema, data []byte) int64 {
 	return int64(binary.BigEndian.Uint64(FieldOf(data, column)))
 }
 
-// trialFrom returns a group for a trial of the rows from start on. It begins with the earlier rows that share their
-// keys.
+// trialFrom returns a group for a trial of the rows that begin at the index start. The group begins with the earlier
+// rows that share a key with those rows.
 func (g *Group) trialFrom(start int) *Group {
 	trial := &Group{shared: g.shared, planned: g.planned}
 	g.copyRelated(trial, start, g.payloads[start:])
@@ -43,9 +43,10 @@ func (g *Group) trialFrom(start int) *Group {
 	return trial
 }
 
-// copyRelated copies to trial those of g's first n rows that share a key with any of rows, directly or through other
-// copied rows. The indirect ones are needed too. A row that is related through a secondary unique key may be version
-// 2 of its main key, and the trial would see a hole without version 1.
+// copyRelated copies some of g's first n rows to the trial. It copies each row that shares a key with one of the given
+// rows, either directly or through another copied row. The indirectly related rows are needed too. A row that is
+// related through a secondary unique key may be version 2 of its main key, and the trial would see a hole without
+// version 1.
 func (g *Group) copyRelated(trial *Group, n int, rows [][]byte) {
 	byKey, related := g.rowsByKey(n), make(map[state.KeyValue][]int)
 	var keys []state.KeyValue // the keys whose rows have yet to be copied
@@ -79,7 +80,7 @@ func (g *Group) trialUpTo(n int) *Group {
 // runningTrial is a trial that has been sent to the sequencer.
 type runningTrial struct{ submission }
 
-// try asks what the sequencer would answer now if trial were committed.
+// try asks how the sequencer would answer now if the trial's rows were committed.
 func (all *SharedStreams) try(ctx context.Context, trial *Group) runningTrial {
 	req := all.request(trial)
 	if desc := trial.desc(); IsNew(desc) {
@@ -115,8 +116,8 @@ func (t runningTrial) verdict(ctx context.Context) (sequencer.Result, error) {
 	return r, errUndecided(t.group.desc())
 }
 
-// checkDuplicates is like verdict, but ignores a gap in a key's versions, because another session may fill the gap
-// before the commit.
+// checkDuplicates is like the method verdict, but ignores a gap in a key's versions, because another session may fill
+// the gap before the commit.
 func (t runningTrial) checkDuplicates(ctx context.Context) error {
 	if _, err := t.verdict(ctx); !isHole(err) {
 		return err
@@ -124,8 +125,8 @@ func (t runningTrial) checkDuplicates(ctx context.Context) error {
 	return nil
 }
 
-// CheckInserted returns an error if a row that a statement of a transaction block has added to g, from start on, has a
-// unique key or a version that exists.
+// CheckInserted checks the rows that a statement of a transaction block has added to g, beginning at the index start.
+// It returns an error if the unique key or the version of such a row already exists.
 func (all *SharedStreams) CheckInserted(ctx context.Context, g *Group, start int) error {
 	if g.shared == nil || all.session.tx.deferred {
 		return nil
@@ -148,9 +149,9 @@ func (g *Group) mayBeRefused() bool {
 	return schema.HasFurtherKeys() || slices.ContainsFunc(g.payloads, func(data []byte) bool { return VersionOf(schema, data) != 0 })
 }
 
-// mayConflict reports whether any row from index start on needs a trial. A row needs none if its version directly
-// follows that of an earlier row of the group. Otherwise a transaction would resend a key's whole history with each
-// new row.
+// mayConflict reports whether any row at the index start or later needs a trial. A row needs none if its version
+// directly follows that of an earlier row of the group. Otherwise a transaction would resend a key's whole history with
+// each new row.
 func (g *Group) mayConflict(start int) bool {
 	schema, byKey, latest := g.desc().Schema, g.rowsByKey(start), make(map[string]int64)
 	for _, data := range g.payloads[start:] {
@@ -178,8 +179,8 @@ func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict)
 }
 
 // checkPremises returns an error if a trial has skipped a row because of an entry that is not in the transaction's
-// snapshot. The key would then look taken to the INSERT, but absent to the transaction's queries. versions comes from
-// the trial's result.
+// snapshot. The key would then look taken to the INSERT, but absent to the transaction's queries. The parameter
+// versions comes from the trial's result.
 //
 // If the transaction has not pinned the stream yet, the check is left to its first read. That read also checks that
 // the snapshot contains the predecessor of each version that a row gives explicitly.
@@ -204,8 +205,8 @@ func (all *SharedStreams) checkPremises(ctx context.Context, trial *Group, versi
 	return all.session.reads.CheckPremises(ctx, desc, p.Commit, premises)
 }
 
-// addSkipped adds to premises the entries that may have caused a row to be skipped. If ON CONFLICT has no target, any
-// of the row's keys may be the cause.
+// addSkipped records as premises the entries that may have caused a row to be skipped. If ON CONFLICT has no target,
+// any of the row's keys may be the cause.
 func addSkipped(premises reading.Premises, schema *state.Schema, data []byte, mode sequencer.OnConflict) {
 	for _, key := range schema.KeyValues(data) {
 		switch {
@@ -219,6 +220,6 @@ func addSkipped(premises reading.Premises, schema *state.Schema, data []byte, mo
 
 // FieldOf returns a field of a row that the session has encoded.
 func FieldOf(data []byte, column int) []byte {
-	field, _ := rowformat.Field(data, column) // it is well-formed
+	field, _ := rowformat.Field(data, column) // the row is well-formed
 	return field
 }

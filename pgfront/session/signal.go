@@ -23,8 +23,8 @@ func (q *QuerySession) TerminateBackend(pid int32) (bool, error) {
 	return q.session.signal(pid, activity.Terminate)
 }
 
-// signal signals a session on any node. A node that does not answer is a warning and not an error, so that a statement
-// about many sessions goes on with the others.
+// signal signals a session on any node. A node that does not answer causes a warning rather than an error, so that a
+// statement that signals many sessions continues with the remaining ones.
 func (s *Session) signal(pid int32, signal activity.Signal) (bool, error) {
 	ctx, all := s.life.Running(), s.node.activity
 	nodes := s.node.cfg.Catalog.Snapshot().Nodes()
@@ -77,7 +77,7 @@ func (s *Session) currentName() string {
 	return s.user
 }
 
-// Activity returns what others see of the session. Any goroutine may call it.
+// Activity returns what other sessions see of the session. Any goroutine may call it.
 func (s Driver) Activity() activity.Session {
 	now, inFlight := s.life.Seen(), s.out.box.InFlight()
 	if inFlight > 0 && now.State == "idle" { // the goroutine is idle, but the client waits for appends
@@ -90,7 +90,7 @@ func (s Driver) Activity() activity.Session {
 		Started: s.since, StateSince: now.Since, InFlight: inFlight,
 	}
 	d.Sender, d.TemporarySlots = s.slots.Activity()
-	if state, ok := s.conn.TLS(); ok { // as OpenSSL names them
+	if state, ok := s.conn.TLS(); ok { // report the TLS version and the cipher by their OpenSSL names
 		d.TLSVersion = strings.Replace(tls.VersionName(state.Version), " ", "v", 1)
 		d.TLSCipher = tls.CipherSuiteName(state.CipherSuite)
 	}

@@ -31,8 +31,8 @@ func (s slotsSession) Name() string {
 	return datum.TruncateName(cmp.Or(s.settings.Get("application_name"), s.user))
 }
 
-// IsSubscription reports whether the client is a PostgreSQL subscription. It recognizes one by two settings that
-// PostgreSQL makes on each connection to a publisher.
+// IsSubscription reports whether the client is a PostgreSQL subscription. It recognizes one by two parameters that
+// PostgreSQL sets on each connection to a publisher.
 func (s slotsSession) IsSubscription() bool {
 	return s.settings.Get("search_path") == "" && s.settings.Get("extra_float_digits") == "3"
 }
@@ -59,7 +59,7 @@ func (s slotsSession) MayServe() error {
 	return nil
 }
 
-// The following make QuerySession a pgcatalog.SessionSlots.
+// The following methods implement pgcatalog.SessionSlots for QuerySession.
 
 func (q *QuerySession) CheckPublications(ctx context.Context, names []string) error {
 	if !q.session.replicates {
@@ -95,7 +95,8 @@ func (q *QuerySession) Senders(ctx context.Context) ([]pgcatalog.Sender, error) 
 	return slots.Senders(actor, q.session.liveSessions(ctx)), nil
 }
 
-// liveSessions lists the sessions of all nodes that are connected to this one, since a subscriber may be on any.
+// liveSessions lists the sessions of all nodes that are connected to this one, since a subscriber may be on any of
+// them.
 func (s *Session) liveSessions(ctx context.Context) []activity.Session {
 	now := s.node.cfg.Catalog.Snapshot()
 	nodes := slices.DeleteFunc(slices.Clone(now.Nodes()), func(n state.Node) bool { return !s.node.cfg.Alive(n.ID) })
@@ -136,8 +137,8 @@ func (q *QuerySession) SlotChanges(ctx context.Context, req pgcatalog.ChangesReq
 	return q.session.slots.Changes(ctx, req)
 }
 
-// changeSlot runs change, a function call that modifies a slot, with the checks and the audit line of a writing
-// statement.
+// changeSlot runs the callback of a SQL function that modifies a slot. It applies the checks of a writing statement,
+// and writes such a statement's audit line.
 func (s *Session) changeSlot(function, slot string, change func() error) error {
 	err := s.mayChangeSlots()
 	if err == nil {

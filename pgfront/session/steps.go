@@ -18,7 +18,8 @@ func (s Driver) NoteMessage(kind byte) {
 	s.pipeline.noteMessage(kind)
 }
 
-// NoteStatement is called when a statement is parsed, bound or about to run. An error from then on is that statement's.
+// NoteStatement is called when a statement is parsed, bound or about to run. Any later error is attributed to that
+// statement.
 func (s Driver) NoteStatement(stmt sql.Statement) { s.tx.latest = stmt }
 
 // Rest prepares for a wait for the next message. It returns an error if the session has to end instead.
@@ -54,7 +55,8 @@ func (s Driver) BeginStep(ctx context.Context) (end func()) {
 	}
 }
 
-// Begin starts a statement: until end is called, it can be cancelled. The context is for what may take long.
+// Begin starts a statement, which can be cancelled until the returned function is called. Use the context for anything
+// that may block.
 func (s Driver) Begin(text string, queryID uint64) (ctx context.Context, end func()) {
 	now := time.Now()
 	ctx = s.life.Begin(text, queryID, now)
@@ -69,7 +71,7 @@ func (s Driver) Begin(text string, queryID uint64) (ctx context.Context, end fun
 	return s.current, func() { cancel(); s.End() }
 }
 
-// bound makes ctx, with statement_timeout, the current context.
+// bound applies statement_timeout to ctx, and makes the result the current context.
 func (s Driver) bound(ctx context.Context) (cancel func()) {
 	s.current, cancel = ctx, func() {}
 	if timeout := s.settings.Timeouts.Statement; timeout > 0 {
@@ -92,7 +94,8 @@ func (s Driver) End() {
 	} else {
 		s.life.Turns().Rest()
 	}
-	if len(s.batch.following) > 0 { // a cancellation that this statement has not noticed is for the rest of the Query
+	// A cancellation that this statement has not noticed applies to the rest of the Query.
+	if len(s.batch.following) > 0 {
 		s.life.EndStep(s.tx.state())
 	} else {
 		s.life.End(s.tx.state())
@@ -110,7 +113,8 @@ func (s Driver) Interrupt(cause *pgerror.Error) {
 // Fail tells the client of a statement's error, and dooms the transaction.
 func (s Driver) Fail(err error) {
 	s.tx.fail()
-	if n := len(s.tx.savepoints); n == 0 || s.tx.savepoints[n-1].group.Empty() { // none of its rows can be committed
+	// None of the transaction's rows can be committed any more.
+	if n := len(s.tx.savepoints); n == 0 || s.tx.savepoints[n-1].group.Empty() {
 		s.shared.marks.end()
 	}
 	s.out.box.SetFailed(true)
@@ -131,7 +135,8 @@ func (s Driver) SendReady() {
 	s.out.End(append(buf, s.tx.status()), mark)
 }
 
-// EndBatch ends the implicit transaction, if it is one, and says that the session is ready for the next.
+// EndBatch ends the transaction if it is an implicit one, and tells the client that the session is ready for the next
+// query.
 func (s Driver) EndBatch() {
 	if s.tx.block {
 		s.SendReady()
@@ -143,5 +148,5 @@ func (s Driver) EndBatch() {
 }
 
 // Rewind makes an earlier statement of a transaction block the current one again, so that its error can be reported.
-// then is the batch's state at that statement.
+// The second argument is the state that the batch had at that statement.
 func (s Driver) Rewind(stmt sql.Statement, then Batch) { s.tx.latest, s.batch = stmt, then }

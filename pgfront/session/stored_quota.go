@@ -23,7 +23,8 @@ func checkStored(n *Node, d *state.Desc) error {
 	return checkStoredIn(n, n.cfg.Catalog.Snapshot(), d)
 }
 
-// checkStoredIn takes the owner and its quota from known, which may be the view of a draft.
+// checkStoredIn is like checkStored, but takes the owner and its quota from the given catalog, which may be the view of
+// a draft.
 func checkStoredIn(n *Node, known *state.Snapshot, d *state.Desc) error {
 	excess, reached := n.cfg.Quotas.BeforeAppend(known, d.ID)
 	if !reached {
@@ -32,10 +33,10 @@ func checkStoredIn(n *Node, known *state.Snapshot, d *state.Desc) error {
 	return failure.ErrStoredQuota(d.Name, excess)
 }
 
-// checkStoredSum returns an error if the rows for some new tables would together take an owner beyond its quota. known is
-// the view of their draft.
+// checkStoredSum returns an error if the rows for some new tables would together take an owner beyond its quota. The
+// parameter known is the catalog as the tables' draft sees it.
 func checkStoredSum(ctx context.Context, n *Node, known *state.Snapshot, filled []*Group) error {
-	var tables []state.Desc // the first of each owner
+	var tables []state.Desc // the first table of each owner
 	need := make(map[rights.OID]int64)
 	for _, g := range filled {
 		d, _ := known.StreamByID(g.desc().ID)

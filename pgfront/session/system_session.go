@@ -19,19 +19,22 @@ import (
 // pg_catalog, to learn whether a table exists. A stale answer would mislead both, so these relations use a fresh
 // catalog. If the node cannot get one, the relation's freshness decides whether it answers anyway.
 
-// freshness says when a relation may use a catalog that this node could not confirm. The client is warned of it.
+// freshness says when a relation may use a catalog that this node could not confirm. The client gets a warning in that
+// case.
 type freshness int
 
 const (
 	// onlyFresh is for relations that are of no use unless they are complete.
 	onlyFresh freshness = iota
-	// freshByDefault accepts what the node has read if the session's read_consistency accepts lag.
+	// freshByDefault accepts an unconfirmed catalog only if the session's read_consistency accepts lag.
 	freshByDefault
-	// anyRead accepts whatever the node has read. The relation must show by itself that nodes do not answer.
+	// anyRead accepts whatever catalog the node has read. The relation's own rows must then show which nodes do not
+	// answer.
 	anyRead
 )
 
-// overview returns the catalog for a system relation. With names, it need be fresh only for those.
+// overview returns the catalog for a system relation. If names are given, the catalog has to be fresh only for those
+// names.
 func (s systemSession) overview(ctx context.Context, enough freshness, names ...state.Ref) (*state.Snapshot, error) {
 	known := s.node.cfg.Catalog.Snapshot()
 	acceptsLag := enough == anyRead || (enough == freshByDefault && s.Consistency() == engine.Recent)
@@ -56,8 +59,8 @@ func (s systemSession) overview(ctx context.Context, enough freshness, names ...
 	return nil, failure.ErrNoOverview
 }
 
-// confirmWithin returns a catalog that is fresh for names. For a name that is hidden from the session it refreshes
-// the whole catalog, as it would for a name that does not exist.
+// confirmWithin returns a catalog that is fresh for the given names. For a name that is hidden from the session it
+// refreshes the whole catalog, as it would for a name that does not exist.
 func (s systemSession) confirmWithin(ctx context.Context, timeout time.Duration, names []state.Ref) (*state.Snapshot, error) {
 	hidden := func(name state.Ref) bool {
 		d, ok := s.node.cfg.Catalog.Snapshot().Find(name)

@@ -57,8 +57,8 @@ func (s systemSession) ShowsKey(d *state.Desc) bool {
 	return shows
 }
 
-// ToldVersions remembers for each table whether its rows had versions when the session first asked. Readers ask in each
-// session, through walle.streams or walle.read().
+// ToldVersions remembers for each table whether its rows had versions when the session first asked. A reader asks about
+// that in each of its sessions, through walle.streams or walle.read().
 type ToldVersions map[query.OID]bool
 
 func (t *ToldVersions) note(table query.OID, versioned bool) {

@@ -17,8 +17,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Transaction is what a session has begun and not ended. There always is one:
-// without BEGIN it lasts up to a Sync, or to the end of a simple Query.
+// Transaction is the work that a session has begun and not yet ended. A session always has a transaction. Without
+// BEGIN, the transaction lasts up to a Sync, or to the end of a simple Query.
 //
 // What it appends is its group, and what it changes in the catalog is its draft. Both are kept here until the end.
 // For example, after BEGIN, CREATE TABLE t and INSERT INTO t, the draft has the table and the group has the row. No other
@@ -29,21 +29,22 @@ import (
 // its size, and its statements have to look at that buffer in order to see their own rows and tables.
 type Transaction struct {
 	block       bool      // the transaction began with BEGIN
-	failed      bool      // only its end, or a ROLLBACK TO, is accepted
-	deferred    bool      // SET CONSTRAINTS has left duplicates in a shared stream to COMMIT
+	failed      bool      // the transaction accepts only a statement that ends it, or ROLLBACK TO
+	deferred    bool      // SET CONSTRAINTS has deferred the check for duplicates in a shared stream until COMMIT
 	began       time.Time // when the first statement began: the value of now()
 	statementAt time.Time
-	// statementTime is statementAt according to the clock that dates entries, which began uses too. TRIM … BEFORE
-	// now() must not depend on a local clock that is wrong.
+	// statementTime is the same moment as statementAt, but measured by the clock that dates entries. The field began
+	// uses that clock too. TRIM … BEFORE now() must not depend on a local clock that is wrong.
 	statementTime time.Time
 	group         Group
 	reads         reading.Transaction
 	savepoints    []savepoint
 	channels      []channelChange
-	draft         *draft                        // nil until it changes a table or rights
-	read          map[replication.StreamID]bool // existing streams that it has read, and so may copy: see checkLoss
-	rowTypes      []replication.StreamID        // see ConfirmRowTypes
-	latest        sql.Statement                 // the statement that was last parsed, bound or run
+	draft         *draft // nil until the transaction changes a table or rights
+	// The existing streams that the transaction has read, and may therefore be copying: see checkLoss.
+	read     map[replication.StreamID]bool
+	rowTypes []replication.StreamID // see ConfirmRowTypes
+	latest   sql.Statement          // the statement that was last parsed, bound or run
 
 	rowsKept  memory.Charge // the memory of group
 	rowsLoan  *memory.Loan  // nil until borrowForRows needs it
@@ -55,7 +56,7 @@ type Transaction struct {
 // Block reports whether the transaction began with BEGIN.
 func (t *Transaction) Block() bool { return t.block }
 
-// Failed reports whether the block accepts only its end, or a ROLLBACK TO.
+// Failed reports whether the block has failed, so that it accepts only a statement that ends it, or ROLLBACK TO.
 func (t *Transaction) Failed() bool { return t.failed }
 
 // StatementAt returns when the running statement began.
@@ -67,7 +68,7 @@ func (t *Transaction) StatementTime() time.Time { return t.statementTime }
 // Latest returns the statement that was last parsed, bound or run.
 func (t *Transaction) Latest() sql.Statement { return t.latest }
 
-// Group returns the rows for an existing stream. Those of a new table are in GroupOf.
+// Group returns the rows for an existing stream. GroupOf returns the rows for a new table.
 func (t *Transaction) Group() *Group { return &t.group }
 
 // Reads returns what the transaction has pinned.
@@ -186,7 +187,7 @@ func (t *Transaction) status() byte {
 	return 'I'
 }
 
-// isOpen tells whether there is something to commit, or may be.
+// isOpen reports whether the transaction has, or may have, something to commit.
 func (t *Transaction) isOpen() bool { return !t.failed && (t.block || !t.began.IsZero()) }
 
 // state returns the transaction's status as walle.sessions shows it.
@@ -200,7 +201,8 @@ func (t *Transaction) state() string {
 	return "idle"
 }
 
-// fail makes the transaction one that can only be rolled back. Without BEGIN there are only a group and a draft to drop.
+// fail marks the transaction as failed, so that it can only be rolled back. For an implicit transaction, fail only has
+// to drop the group and the draft.
 func (t *Transaction) fail() {
 	if !t.block {
 		t.group = Group{}
@@ -275,7 +277,7 @@ func Rollback(_ context.Context, s *Session, stmt *sql.Rollback) error {
 			return err
 		}
 		if r := s.out.reply; r != nil {
-			r.results = nil // their rows are dropped, so no later append may rewrite them
+			r.results = nil // the results' rows are dropped, so no later append may rewrite the results
 		}
 	}
 	s.endBlock(true, stmt.Chain)
@@ -329,7 +331,8 @@ func ErrNoBlock(what string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.NoActiveSQLTransaction, "%s can only be used in transaction blocks", what)
 }
 
-// SetConstraints says when the keys and versions of a shared stream are checked. No other constraint can wait.
+// SetConstraints runs SET CONSTRAINTS, which chooses when the keys and versions of a shared stream are checked. No
+// other constraint can be deferred.
 func SetConstraints(ctx context.Context, s *Session, stmt *sql.SetConstraints) error {
 	s.WarnOutsideBlock("SET CONSTRAINTS")
 	if stmt.First != "" {
@@ -346,7 +349,8 @@ func SetConstraints(ctx context.Context, s *Session, stmt *sql.SetConstraints) e
 // InAnyBlock reports whether the session is in a transaction block, or in what PostgreSQL calls an implicit one.
 func (s *Session) InAnyBlock() bool { return s.tx.block || s.batch.several }
 
-// WarnOutsideBlock warns of a statement whose effect ends with its transaction, which may be at once.
+// WarnOutsideBlock warns if a statement whose effect ends with its transaction runs outside a block, where the effect
+// may end at once.
 func (s *Session) WarnOutsideBlock(what string) {
 	if !s.InAnyBlock() {
 		s.out.Notice("WARNING", ErrNoBlock(what))

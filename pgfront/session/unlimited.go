@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/pgfront/settings"
 )
 
-// UnlimitedWaits ends the waits of a session with append_timeout = 0, which last only while its client is connected. A
-// client need not wait for its answers, so its appends still get the default timeout after it has gone.
+// UnlimitedWaits ends the waits of a session with append_timeout = 0. Such waits are unlimited only while the client is
+// connected. A client need not wait for its answers, so after the client has gone, its appends still get the default
+// timeout.
 //
 // A shutdown ends the waits of all sessions in the same way, because any append_timeout may exceed the drain time.
 type UnlimitedWaits struct {
@@ -18,13 +19,14 @@ type UnlimitedWaits struct {
 	over    context.Context // ends when the session no longer waits for the outcomes of its appends
 	giveUp  context.CancelFunc
 
-	wasConnected, gone bool // checkClient owns them
+	wasConnected, gone bool // only checkClient uses these fields
 }
 
-// Over ends when the session no longer waits for the outcomes of its appends.
+// Over returns a context that ends when the session no longer waits for the outcomes of its appends.
 func (u *UnlimitedWaits) Over() context.Context { return u.over }
 
-// checkClient notices a closed connection from which the session does not read, because it waits.
+// checkClient detects that the connection has been closed while the session is waiting, and is therefore not reading
+// from it.
 func (u *UnlimitedWaits) checkClient() {
 	if !u.used.Load() || u.gone {
 		return
@@ -53,8 +55,8 @@ func (u *UnlimitedWaits) SessionEnded() {
 	})
 }
 
-// Uninterrupted returns a context that ignores a cancel request, statement_timeout and a disconnect. It ends only
-// when Over does.
+// Uninterrupted returns a context that ignores a cancel request, statement_timeout and a disconnect. The context ends
+// only when the context of Over ends.
 func (u *UnlimitedWaits) Uninterrupted(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	disarm := context.AfterFunc(u.over, cancel)

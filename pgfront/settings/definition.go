@@ -17,9 +17,9 @@ import (
 type definition struct {
 	name     string // as SHOW ALL and ParameterStatus print it
 	value    string // the default, as SHOW prints it
-	context  string // which role may change it, and when: as in pg_settings
+	context  string // says which role may change the parameter, and when, as in pg_settings
 	kind     settingKind
-	unit     string  // of a number, as in pg_settings
+	unit     string  // the unit of a numeric parameter, as in pg_settings
 	min, max float64 // the range of a number, in its unit
 	enum     []string
 	works    bool // the parameter has an effect in WALLE, or reports something
@@ -32,7 +32,7 @@ type definition struct {
 	text     string // its description
 }
 
-// settingKind is a type in the words of pg_settings.
+// settingKind is the type of a parameter, as pg_settings names it.
 type settingKind string
 
 const (
@@ -115,13 +115,13 @@ func (d *definition) changeable(atStart bool) error {
 	return errFixed(d)
 }
 
-// setsRole reports whether d says in whose name the session acts.
+// setsRole reports whether d determines the role that the session acts as.
 func (d *definition) setsRole() bool { return d.name == "role" || d.name == "session_authorization" }
 
 // forSuperusers reports whether only a superuser may change d.
 func (d *definition) forSuperusers() bool { return strings.HasPrefix(d.context, "superuser") }
 
-// parse returns what text sets d to, in the form that SHOW prints.
+// parse checks a text as a value for d, and returns the value in the form that SHOW prints.
 func (d *definition) parse(text string) (string, error) {
 	if d.check != nil {
 		return d.check(text)
@@ -152,7 +152,7 @@ func (d *definition) invalid(text, hint string) error {
 	}
 }
 
-// hiddenChoices are words that some enums know and do not list.
+// hiddenChoices are values that some enum parameters accept, but do not list.
 var hiddenChoices = map[string]string{
 	"true": "on", "yes": "on", "1": "on", "false": "off", "no": "off", "0": "off", "debug": "debug2", "info": "log",
 }
@@ -167,7 +167,7 @@ func (d *definition) parseChoice(text string) (string, error) {
 	return "", d.invalid(text, "Available values: "+strings.Join(d.enum, ", ")+".")
 }
 
-// ParseBool reads a boolean as PostgreSQL's settings do: also a prefix of a word.
+// ParseBool reads a boolean as PostgreSQL's settings do, so it also accepts a prefix of a word.
 func ParseBool(text string) (value, ok bool) {
 	word := strings.ToLower(strings.TrimSpace(text))
 	switch word {
@@ -218,8 +218,8 @@ func checkTimeZone(text string) (string, error) {
 	return zone.String(), nil
 }
 
-// checkDateStyle reads a format and an order, in any order; what is left out is
-// the default.
+// checkDateStyle parses a DateStyle, which consists of an output format and a field order. Either may come first, and
+// an omitted part gets its default.
 func checkDateStyle(text string) (string, error) {
 	format, order := "ISO", "MDY"
 	for word := range strings.SplitSeq(text, ",") {
@@ -250,7 +250,7 @@ func checkDateStyle(text string) (string, error) {
 	return format + ", " + order, nil
 }
 
-// only returns the check for a boolean parameter that supports just one value, because the other would change the
+// only returns the check for a boolean parameter that supports just one value, because the other value would change the
 // meaning of statements.
 func only(name, position string) func(string) (string, error) {
 	return func(text string) (string, error) {

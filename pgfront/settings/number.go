@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// unit is one in which the number of a setting can be given.
+// unit is a unit in which the value of a setting can be given.
 type unit struct {
 	name string
 	size float64 // in bytes, or in microseconds
@@ -44,8 +44,8 @@ func unitsOf(own string) (size float64, units []unit) {
 // numberPattern splits a value into a number and its unit.
 var numberPattern = regexp.MustCompile(`(?s)^\s*([-+]?(?:0[xX][0-9a-fA-F]+|[0-9]*\.?[0-9]*(?:[eE][-+]?[0-9]+)?))\s*(.*?)\s*$`)
 
-// ParseNumber parses a number with an optional unit, as PostgreSQL does. It also accepts Go's durations. own is the
-// setting's base unit, which is the default unit and the unit of the result.
+// ParseNumber parses a number with an optional unit, as PostgreSQL does. It also accepts Go's durations. The parameter
+// own is the setting's base unit, which is the default unit and the unit of the result.
 func ParseNumber(text, own string) (n float64, ok bool) {
 	parts := numberPattern.FindStringSubmatch(text)
 	n, ok = parseDigits(parts[1])
@@ -77,13 +77,13 @@ func parseDigits(text string) (n float64, ok bool) {
 	return n, err == nil
 }
 
-// ParseDuration reads a duration, in ms without a unit.
+// ParseDuration reads a duration. A number without a unit means milliseconds.
 func ParseDuration(text string) (time.Duration, bool) {
 	ms, ok := ParseNumber(text, "ms")
 	return time.Duration(ms * float64(time.Millisecond)), ok && math.Abs(ms) < 1<<41
 }
 
-// parseNumber returns the number that text sets d to, as SHOW prints it.
+// parseNumber checks a text as a number for d, and returns the number as SHOW prints it.
 func (d *definition) parseNumber(text string) (string, error) {
 	n, ok := ParseNumber(text, d.unit)
 	if !ok {
@@ -105,7 +105,7 @@ func (d *definition) parseNumber(text string) (string, error) {
 	return d.format(n), nil
 }
 
-// unitHint lists the units that d knows, if text is a number with another one.
+// unitHint lists the units that d accepts, if the text is a number with a different unit.
 func (d *definition) unitHint(text string) string {
 	_, units := unitsOf(d.unit)
 	if _, ok := parseDigits(numberPattern.FindStringSubmatch(text)[1]); !ok || units == nil {
@@ -138,11 +138,11 @@ func (d *definition) digits(n float64) string {
 	return strconv.FormatInt(int64(n), 10)
 }
 
-// plain is a value as pg_settings has it: without a unit.
+// plain returns a value without its unit, as pg_settings shows it.
 func (d *definition) plain(value string) string {
 	if d.unit == "" {
 		return value
 	}
-	n, _ := ParseNumber(value, d.unit) // it was checked when it was set
+	n, _ := ParseNumber(value, d.unit) // the value was checked when it was set
 	return d.digits(n)
 }

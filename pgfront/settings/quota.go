@@ -18,7 +18,7 @@ func quotaSettings() []*definition {
 			quota: true, works: true, unlisted: true, text: text}
 	}
 	stored := quota(rights.MaxStoredBytes, "B", "How much the role's streams may store before appends to them fail; -1 is no limit.")
-	stored.max = 1 << 53 // the largest that a float64 holds exactly
+	stored.max = 1 << 53 // the limit up to which a float64 holds every integer exactly
 	return []*definition{
 		stored,
 		quota(rights.MaxStreams, "", "How many streams the role may own; -1 is no limit."),
@@ -26,7 +26,8 @@ func quotaSettings() []*definition {
 	}
 }
 
-// QueryMemory returns how many bytes a role's sessions may keep on a node; less than 0 if it has no quota.
+// QueryMemory returns how many bytes a role's sessions may keep on a node. The result is negative if the role has no
+// quota.
 func QueryMemory(r *rights.Role) int64 {
 	if value, set := r.Setting(rights.QueryMemory); set {
 		if kB, ok := ParseNumber(value, "kB"); ok {
@@ -46,7 +47,7 @@ func errQuota(d *definition) error {
 func (s *Session) MayResetDefault(name string) error {
 	d, err := s.table.find(name)
 	if err != nil {
-		return nil // another release may have stored it
+		return nil // another release may have stored the unknown parameter
 	}
 	return s.checkPrivilege(d)
 }

@@ -7,9 +7,9 @@ package settings
 //	transaction_read_only                 read-write and read-only; in JDBC, every targetServerType
 //	in_hot_standby, pg_is_in_recovery()   primary, standby and prefer-standby
 //
-// A drained node answers both as a standby. One that is cut off changes only the first answer, or else prefer-standby
-// would send all readers to the one node with stale rows. Failing the second question would make all drivers skip the
-// node. But pg_dump asks it too, and must work on a cluster's last survivor.
+// A drained node answers both questions as a standby would. A node that is cut off changes only the first answer,
+// because otherwise prefer-standby would send all readers to the one node with stale rows. Failing the second question
+// would make all drivers skip the node. But pg_dump asks it too, and must work on a cluster's last survivor.
 //
 // A node that is cut off poses only to the sessions that begin meanwhile. Older sessions have already chosen their
 // node, and a pool would close them although the partition may be about to end. The node leaves in_hot_standby out of
@@ -26,7 +26,7 @@ func (s *Session) posesAsReadOnly() bool {
 // time limit.
 func (s *Session) isCutOff() bool { return s.Timeouts.Append != Unlimited && s.owner.IsCutOff() }
 
-// reportStandby reports in_hot_standby, or postpones that while the node is cut off.
+// reportStandby reports in_hot_standby to the client. While the node is cut off, it postpones the report.
 func (s *Session) reportStandby() {
 	isDrained := s.owner.IsDrained()
 	s.beganCutOff = !isDrained && s.isCutOff()

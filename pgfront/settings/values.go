@@ -9,8 +9,8 @@ import (
 // can save them by keeping a copy of this struct.
 type Values struct {
 	session map[string]string // by name in lower case
-	local   map[string]string // of SET LOCAL: until the transaction ends
-	start   map[string]string // what RESET goes back to, where it is not the default
+	local   map[string]string // the values of SET LOCAL, which last until the transaction ends
+	start   map[string]string // the values that RESET restores, if they differ from the defaults
 }
 
 func (v Values) with(name, value string, local bool) Values {

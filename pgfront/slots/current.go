@@ -18,9 +18,9 @@ import (
 type lag struct{ confirmed, end logical.LSN }
 
 // Current returns the position for pg_current_wal_lsn(), given the sessions of all nodes. Streams have no common end,
-// but programs compare this position with slot positions to measure lag. So Current returns the greatest end that
-// some slot has yet to reach, and no lagging slot appears to have caught up. If no slot lags, it returns an end that
-// all have reached.
+// but programs compare this position with slot positions to measure lag. So Current returns the greatest end that some
+// slot has yet to reach, which ensures that no lagging slot appears to have caught up. If no slot lags, Current returns
+// an end that all slots have reached.
 func (m *Manager) Current(ctx context.Context, now *state.Snapshot, sessions []activity.Session) (logical.LSN, error) {
 	lags, err := m.lags(ctx, now, sessions)
 	if err != nil || len(lags) == 0 {
@@ -44,7 +44,8 @@ func (m *Manager) Current(ctx context.Context, now *state.Snapshot, sessions []a
 	return current, nil
 }
 
-// lags covers every slot whose position the role can see, in pg_replication_slots or in pg_stat_replication.
+// lags returns the lag of every slot whose position the role can see, in pg_replication_slots or in
+// pg_stat_replication.
 func (m *Manager) lags(ctx context.Context, now *state.Snapshot, sessions []activity.Session) ([]lag, error) {
 	actor, err := m.Session.Identity()(now.Rights())
 	if err != nil {
@@ -78,7 +79,8 @@ func (m *Manager) lagOf(ctx context.Context, now *state.Snapshot, d state.Desc) 
 	return l
 }
 
-// end returns the end of a stream, with every append that was answered before the call, or else logical.Unreachable.
+// end returns the end of a stream, including every append that was answered before the call. If that end is unknown, it
+// returns logical.Unreachable.
 func (m *Manager) end(ctx context.Context, now *state.Snapshot, stream replication.StreamID) logical.LSN {
 	d, exists := now.StreamByID(stream)
 	if stream == 0 || !exists {

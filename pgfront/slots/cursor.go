@@ -19,7 +19,7 @@ import (
 type cursor struct {
 	manager   *Manager
 	who       Identity
-	slot      logical.Slot // as it was claimed or bound
+	slot      logical.Slot // the slot as it was when it was claimed or bound
 	plugin    string
 	reader    *consumer.Reader // nil for a temporary slot
 	temporary *temporarySlot
@@ -96,7 +96,7 @@ func (c *cursor) streamError(err error) error {
 	return c.stream.Ref().Named(err)
 }
 
-// check returns the stream's description in the catalog now, or an error if the stream must not be sent any more.
+// check returns the stream's description in the given catalog, or an error if the stream must not be sent any more.
 func (c *cursor) check(now *state.Snapshot) (state.Desc, error) {
 	d, exists := now.StreamByID(c.stream.ID)
 	actor, err := c.who.replicator(now)
@@ -122,7 +122,8 @@ func (c *cursor) Confirm(ctx context.Context, entry replication.EntryID) error {
 	return c.advance(ctx, entry, false)
 }
 
-// advance moves the slot forward to an entry. skip means that the subscriber has not received the entries in between.
+// advance moves the slot forward to an entry. The parameter skip means that the subscriber has not received the entries
+// in between.
 func (c *cursor) advance(ctx context.Context, entry replication.EntryID, skip bool) error {
 	if _, err := c.check(c.manager.Cluster.Catalog.Snapshot()); err != nil {
 		return err
@@ -147,7 +148,7 @@ func (c *cursor) advance(ctx context.Context, entry replication.EntryID, skip bo
 			err = nil
 		}
 	case c.reader.Valid() == 0 && c.reader.Renew(ctx) != nil:
-		// Otherwise a node that is cut off would stay silent for ever.
+		// Without this error, a node that is cut off would stay silent for ever.
 		err = c.reader.Log().Ref().Named(&engine.Error{Op: "renew", Kind: engine.KindNoQuorum})
 	}
 	return cmp.Or(describe(c.slot.Name, err), c.manager.Session.MayServe())

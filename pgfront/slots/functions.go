@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Advance is pg_replication_slot_advance. As in PostgreSQL, it stops at the end of the stream, and returns where.
+// Advance is pg_replication_slot_advance. As in PostgreSQL, it stops at the end of the stream, and returns the position
+// at which it has stopped.
 func (m *Manager) Advance(ctx context.Context, name string, to logical.LSN) (logical.LSN, error) {
 	if to.IsVague() {
 		return 0, errVague(to).WithHint("Advance to the lsn of the last COMMIT that you have processed. " +
@@ -89,8 +90,8 @@ func (m *Manager) Changes(ctx context.Context, req pgcatalog.ChangesRequest) ([]
 	return changes, err
 }
 
-// collect returns the messages of whole transactions up to entry last, until it has limit messages or maxChanges bytes.
-// It also returns the last entry among them.
+// collect returns the messages of whole transactions, up to the entry given as last. It stops early when it reaches the
+// given limit of messages, or maxChanges bytes. It also returns the last entry that the messages cover.
 func (c *cursor) collect(
 	ctx context.Context, plugin logical.Plugin, last replication.EntryID, limit int,
 ) (changes []pgcatalog.Change, _ replication.EntryID, err error) {
@@ -99,7 +100,7 @@ func (c *cursor) collect(
 		return nil, 0, err
 	}
 	defer source.scan.Close()
-	const overhead = 200 // of a row in memory
+	const overhead = 200 // the overhead of a row in memory
 	size := 0
 	encoder := &logical.Encoder{Plugin: plugin}
 	encoder.Emit = func(at logical.LSN, message []byte) {

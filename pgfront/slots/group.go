@@ -15,8 +15,8 @@ func (c *cursor) borders(from replication.EntryID) engine.ReadRequest {
 	return engine.ReadRequest{Stream: c.stream.ID, Config: c.stream.Config, From: from, NoData: true, Few: 256}
 }
 
-// lastOfGroup returns the last entry of the group that continues after a committed entry. A group commits as a whole,
-// so lastOfGroup waits at most until this node has heard of the commit.
+// lastOfGroup returns the last entry of the group that continues beyond the given committed entry. A group commits as a
+// whole, so lastOfGroup waits at most until this node has heard of the commit.
 func (c *cursor) lastOfGroup(ctx context.Context, after replication.EntryID) (replication.EntryID, error) {
 	req := c.borders(after + 1)
 	req.Follow = true
@@ -44,7 +44,7 @@ func (c *cursor) WholeGroups(ctx context.Context, entry replication.EntryID) (re
 	}
 	first, err := c.manager.Cluster.Engine.Limits.FirstOfGroup(ctx, c.borders(position+1), entry+1)
 	switch failed, ok := errors.AsType[*engine.Error](err); {
-	case ok && failed.Kind == engine.KindTrimmed: // the slot would be lost unless it advances to entry
+	case ok && failed.Kind == engine.KindTrimmed: // the slot would be lost unless it advances to the given entry
 		return entry, c.confirmTrim(ctx, failed.First)
 	case err != nil:
 		return 0, c.streamError(err)

@@ -68,7 +68,7 @@ func (c *cursor) isSync() bool {
 }
 
 // isInterrupted reports whether the cursor is a table sync, and its slot is missing or has a different StartID in the
-// catalog other.
+// given catalog.
 func (c *cursor) isInterrupted(other *state.Snapshot) bool {
 	d, exists := other.Consumer(c.slot.Name)
 	return c.isSync() && (!exists || d.Consumer.StartID != c.startID)

@@ -40,7 +40,7 @@ type Session interface {
 	Name() string
 	// IsSubscription reports whether the client is a PostgreSQL server.
 	IsSubscription() bool
-	// OfSameUser lists the sessions of its user on all nodes.
+	// OfSameUser lists the sessions on all nodes that have the same user as this session.
 	OfSameUser(context.Context) []activity.Session
 	// Codec writes values as the session's settings say.
 	Codec() *datum.Codec
@@ -50,9 +50,9 @@ type Session interface {
 	Reserve(ctx context.Context, size int) error
 	// CountRead counts the data of entries that the session has read.
 	CountRead(bytes int)
-	// Lender admits the pages of the session's scans.
+	// Lender returns the lender of the memory for the pages of the session's scans.
 	Lender() engine.Lender
-	// OID is that of a stream's table.
+	// OID returns the OID of a stream's table.
 	OID(replication.StreamID) datum.OID
 	// MayServe returns an error if this node must not hold claims. Any goroutine may call it.
 	MayServe() error
@@ -71,7 +71,7 @@ type Manager struct {
 	// atConnect is the catalog when a subscriber connected, or last created a slot; nil once it has begun to stream.
 	atConnect *state.Snapshot
 
-	mu        sync.Mutex // guards what follows, and the values of the map
+	mu        sync.Mutex // guards the following fields, including the values in the map
 	temporary map[string]*temporarySlot
 	sending   *sending // nil unless Stream runs
 }
@@ -97,7 +97,8 @@ func (m *Manager) consumers() consumer.Service {
 	return consumer.Service{Catalog: m.Cluster.Catalog, Engine: m.Cluster.Engine}
 }
 
-// fresh returns the catalog with all changes up to now, and the session's role, if that may use slots.
+// fresh returns a catalog with all changes up to now, and the session's role. It returns an error unless that role may
+// use slots.
 func (m *Manager) fresh(ctx context.Context) (*state.Snapshot, *rights.Actor, error) {
 	var now *state.Snapshot
 	err := within(ctx, state.Desc{ID: replication.SystemStream}, func(ctx context.Context) (err error) {
@@ -111,7 +112,7 @@ func (m *Manager) fresh(ctx context.Context) (*state.Snapshot, *rights.Actor, er
 	return now, actor, err
 }
 
-// within runs call, which needs a majority of d's replicas, and gives up after quorumTimeout.
+// within runs the given function, which needs a majority of d's replicas. It gives up after quorumTimeout.
 func within(ctx context.Context, d state.Desc, call func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
@@ -178,7 +179,7 @@ func (m *Manager) findTemporary(name string) *temporarySlot {
 	return m.temporary[name]
 }
 
-// Drop drops a slot that is not active. With Wait it waits for that.
+// Drop drops a slot that is not active. If c.Wait is set, Drop waits until the slot is no longer active.
 func (m *Manager) Drop(ctx context.Context, c logical.DropSlot) error {
 	if m.findTemporary(c.Slot) != nil {
 		m.mu.Lock()
@@ -233,7 +234,8 @@ const (
 	claimPause = 50 * time.Millisecond
 )
 
-// claim claims the consumer of a slot. If that is active, it fails with KindHeld, or waits.
+// claim claims the consumer of a slot. If the slot is active, claim either waits or fails with KindHeld, depending on
+// the parameter wait.
 func (m *Manager) claim(ctx context.Context, d state.Desc, wait bool) (reader *consumer.Reader, err error) {
 	req := engine.ClaimRequest{Mode: engine.NoWait, Writer: m.Session.Name()}
 	for began := time.Now(); ; {
@@ -241,7 +243,7 @@ func (m *Manager) claim(ctx context.Context, d state.Desc, wait bool) (reader *c
 			reader, err = m.consumers().Claim(ctx, d.Name, req)
 			return err
 		})
-		// The name now means another consumer than the one whose rights were checked.
+		// The name now refers to a different consumer from the one whose rights were checked.
 		if err == nil && reader.Log().ID != d.ID {
 			release(ctx, reader)
 			return nil, errNoSlot(d.Name)

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// replicator returns the role, if it may use slots.
+// replicator returns the session's role, or an error if that role may not use slots.
 func (who Identity) replicator(now *state.Snapshot) (*rights.Actor, error) {
 	actor, err := who(now.Rights())
 	if err == nil && !actor.Replicates() {
@@ -36,8 +36,8 @@ func mayRead(actor *rights.Actor, stream state.Desc) error {
 	return nil
 }
 
-// mayBind returns an error unless the slot's owner may read the stream. Otherwise another role could bind the slot to
-// a stream that makes it useless to its owner.
+// mayBind returns an error unless the slot's owner may read the stream. Otherwise another role could bind the slot to a
+// stream that the owner cannot read, which would make the slot useless to its owner.
 func mayBind(now *state.Snapshot, slot, stream state.Desc) error {
 	if owner, ok := now.Rights().Actor(slot.Access.Owner); ok && mayRead(owner, stream) == nil {
 		return nil
@@ -47,7 +47,8 @@ func mayBind(now *state.Snapshot, slot, stream state.Desc) error {
 		WithHint("Create a slot of your own.")
 }
 
-// sees reports whether a role may know of a slot: its own, one without a stream, or one of a stream that it sees.
+// sees reports whether a role may know of a slot. A role sees its own slots, the slots without a stream, and the slots
+// of the streams that it sees.
 func sees(actor *rights.Actor, now *state.Snapshot, slot state.Desc) bool {
 	stream, bound := now.StreamByID(slot.Consumer.Stream)
 	return actor.Owns(&slot.Access) || !bound || seesStream(actor, stream)

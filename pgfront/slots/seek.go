@@ -39,8 +39,8 @@ func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN
 	return nil
 }
 
-// place chooses the entry at which to resume, and binds a new slot there. A slot that is already further stays where
-// it is. If it moved back, a trim that is under way could make it lost.
+// place chooses the entry at which to resume, and binds a new slot there. A slot that is already beyond that entry
+// stays where it is. If the slot moved back, a trim that is under way could remove entries that the slot then needs.
 func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 	stream, err := c.readBounds(ctx)
 	if err != nil {
@@ -108,13 +108,13 @@ func (c *cursor) checkUnbound(ctx context.Context, stream logical.Stream) error 
 	return cmp.Or(c.start(ctx, trimmed.ID-1), logical.ErrTrimmed(c.slot.Name, trimmed.ID+1))
 }
 
-// confirmTrim returns an error unless the entries below first can never return.
+// confirmTrim returns an error unless the entries before the given one are trimmed for good.
 func (c *cursor) confirmTrim(ctx context.Context, first replication.EntryID) error {
 	target := engine.Target{Stream: c.stream.ID, Config: c.stream.Config}
 	return c.streamError(c.manager.Cluster.Engine.Ends.ConfirmTrim(ctx, target, first))
 }
 
-// start binds the slot to the stream, after an entry.
+// start binds the slot to the stream, at the position after the given entry.
 func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
 	history := published(c.stream).History
 	if c.reader == nil {

@@ -18,13 +18,13 @@ type source struct {
 	*cursor
 	scan    engine.Scanner
 	page    []replication.Entry
-	end     replication.EntryID // the last entry of the last group in page
+	end     replication.EntryID // the last entry of the last group in s.page
 	checked *state.Snapshot     // the latest catalog in which the stream passed cursor.check
-	schema  *state.Schema       // the schema that table was made from
+	schema  *state.Schema       // the schema from which s.table was made
 	table   *logical.Table
 }
 
-// read opens a source that ends with entry last. If that is 0, it follows the stream.
+// read opens a source that ends with the given entry. If that entry is 0, the source follows the stream.
 func (c *cursor) read(ctx context.Context, last replication.EntryID) (*source, error) {
 	scan, err := c.manager.Cluster.Engine.Read(ctx, engine.ReadRequest{
 		Stream: c.stream.ID, Config: c.stream.Config, From: c.after + 1, To: last, Follow: true,
@@ -76,7 +76,7 @@ func (s *source) hasLaterColumns(e replication.Entry) bool {
 	return rowcodec.Exceeds(s.schema, e.Data)
 }
 
-// adopt checks the stream against a catalog, and takes its columns from there.
+// adopt checks the stream against a catalog, and takes the stream's columns from that catalog.
 func (s *source) adopt(now *state.Snapshot) error {
 	if now == s.checked {
 		return nil

@@ -14,18 +14,19 @@ import (
 // Client is a connection that can be put into copy mode.
 type Client interface {
 	logical.Client
-	// Begin tells the client that the stream follows.
+	// Begin tells the client that streaming is about to start.
 	Begin() error
 }
 
-// sending is a START_REPLICATION that runs.
+// sending is a START_REPLICATION that is running.
 type sending struct {
 	slot   string
 	sender *logical.Sender
 	tail   logical.LSN // the end of the stream when streaming began
 }
 
-// Stream runs START_REPLICATION. It returns nil when the client has sent CopyDone. timeout is as in logical.Sender.
+// Stream runs START_REPLICATION. It returns nil when the client has sent CopyDone. The timeout has the same meaning as
+// logical.Sender.Timeout.
 func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, timeout time.Duration) error {
 	atConnect := m.atConnect
 	m.atConnect = nil
@@ -42,7 +43,7 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	if err := c.seek(ctx, plugin.Publication(), asked); err != nil {
 		return c.finishSync(ctx, err)
 	}
-	if interrupted { // after seek, so that the slot holds its entries until the next attempt
+	if interrupted { // check this only after seek, so that the slot holds its entries until the next attempt
 		return logical.ErrInterrupted()
 	}
 	if err := c.interruptSyncs(ctx, asked); err != nil {
@@ -72,7 +73,7 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	return c.finishSync(ctx, sender.Run(ctx, c.after))
 }
 
-// openOrReplace opens a slot, and creates it again if it is one that fills a new table.
+// openOrReplace opens a slot, and recreates the slot if it is missing and is a sync slot, which fills a new table.
 //
 // PostgreSQL drops such a slot before it commits that the table is filled. If it crashes in between, or the answer to
 // the drop is lost, it keeps asking for the missing slot. A new slot does no harm: the subscriber has kept its
@@ -95,7 +96,7 @@ func (m *Manager) setSending(s *sending) {
 	m.sending = s
 }
 
-// Activity returns what other sessions see of this one's slots. Any goroutine may call it.
+// Activity returns what other sessions see of this session's slots. Any goroutine may call it.
 func (m *Manager) Activity() (sender *activity.Sender, temporary []activity.TemporarySlot) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// checkSync returns an error if the slot would fill a new table from a later entry than its subscription began with.
-// That may take seconds, so it comes after seek: the slot holds its entries meanwhile.
+// checkSync returns an error if the slot would start to fill a new table at an entry later than the one at which its
+// subscription began. The check may take seconds, so it runs after seek, when the slot already holds its entries.
 func (c *cursor) checkSync(ctx context.Context, asked logical.LSN) error {
 	if !logical.IsSyncSlot(c.slot.Name) || asked.Entry() > 0 {
 		return nil

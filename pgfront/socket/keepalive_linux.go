@@ -8,7 +8,7 @@ import (
 )
 
 // unacknowledged returns how long the peer has been silent while it owes an answer to data or to window probes. It
-// returns 0 if the peer owes none. A live client that merely does not read still answers each probe.
+// returns 0 if the peer owes no answer. A live client that merely does not read still answers each probe.
 func unacknowledged(tcp *net.TCPConn) time.Duration {
 	info := tcpInfo(tcp)
 	if info == nil || !owesAnswer(info) {

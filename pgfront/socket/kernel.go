@@ -23,8 +23,8 @@ func (c *Conn) Uncap() {
 }
 
 // KernelBytes returns how many bytes the kernel buffers for the connection, in both directions. To save system calls,
-// it returns 0 without asking if the queues were nearly empty last time and little was written since. stoppedReading
-// disables that shortcut, because input may have piled up. Any goroutine may call it.
+// it returns 0 without asking if the queues were nearly empty last time and little was written since. The parameter
+// stoppedReading disables that shortcut, because input may have piled up. Any goroutine may call it.
 func (c *Conn) KernelBytes(stoppedReading bool) (bytes int64) {
 	const little = 4 << 10
 	s := c.sender
@@ -38,7 +38,7 @@ func (c *Conn) KernelBytes(stoppedReading bool) (bytes int64) {
 }
 
 // GiveUp fails the stalled write with a reason, as if its timeout had passed. The writer may still send a farewell. If
-// that stalls too, a second call resets the connection. Any goroutine may call it.
+// the farewell stalls too, a second call resets the connection. Any goroutine may call it.
 func (c *Conn) GiveUp(reason error) {
 	if c.sender.reason.Swap(&reason) != nil {
 		c.Reset()
@@ -60,7 +60,7 @@ func (c *Conn) Reset() {
 // goroutine may call it.
 func (c *Conn) NoteAnswer() { c.sender.heard.Store(true) }
 
-// hasAnswered reports whether NoteAnswer was called since the last call.
+// hasAnswered reports whether NoteAnswer was called since the last call of hasAnswered.
 func hasAnswered(conn net.Conn) bool {
 	s := senderOf(conn)
 	return s != nil && s.heard.Swap(false)

@@ -3,7 +3,7 @@ package socket
 import "golang.org/x/sys/unix"
 
 func capUnsent(fd uintptr, bytes int) {
-	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, bytes) // a sandbox may lack it
+	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, bytes) // a sandbox may lack this option
 }
 
 func kernelBytes(fd uintptr) int64 {

@@ -22,7 +22,7 @@ func peerOf(tcp *net.TCPConn) (p Peer, ok bool) {
 	}, true
 }
 
-// unread returns 0 if the connection is closed by now.
+// unread returns how many received bytes wait in the kernel. It returns 0 if the connection has been closed.
 func unread(tcp *net.TCPConn) uint64 {
 	var n uint32
 	if raw, err := tcp.SyscallConn(); err == nil {
@@ -31,7 +31,7 @@ func unread(tcp *net.TCPConn) uint64 {
 	return uint64(n)
 }
 
-// tcpInfo returns nil if the connection is closed by now.
+// tcpInfo returns the kernel's TCP_INFO for a connection. It returns nil if the connection has been closed.
 func tcpInfo(tcp *net.TCPConn) (info *unix.TCPInfo) {
 	if raw, err := tcp.SyscallConn(); err == nil {
 		_ = raw.Control(func(fd uintptr) { info, _ = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) })

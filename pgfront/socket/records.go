@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// maxRecord is the most data in one TLS record, as from PostgreSQL. libpq makes room for only so much before a read. The
-// rest of a larger record stays in OpenSSL, and a driver that then polls the socket, such as psycopg, waits for ever.
+// maxRecord limits the data in one TLS record to the size that PostgreSQL sends. libpq makes room for only that much
+// before a read. The rest of a larger record stays in OpenSSL, and a driver that then polls the socket, such as
+// psycopg, waits for ever.
 const maxRecord = 8 << 10
 
 var recordBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
@@ -26,7 +27,7 @@ func (c *Conn) writeTLS(p []byte) (written int, err error) {
 	return written, err
 }
 
-// Write takes a record. Package tls makes one call at a time.
+// Write sends or buffers one TLS record. Package tls never calls it concurrently.
 func (t *transport) Write(record []byte) (int, error) {
 	corked := t.corked.Load()
 	if t.unsent == nil {

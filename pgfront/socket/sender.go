@@ -48,7 +48,8 @@ func (s *sender) Write(p []byte) (int, error) {
 	return n, cmp.Or(err, s.err)
 }
 
-// writeRest returns false if it has to be called again, once the socket has room.
+// writeRest writes as much of the remaining data as the socket takes. It returns false if it has to be called again
+// once the socket has room.
 func (s *sender) writeRest(fd uintptr) (done bool) {
 	for len(s.rest) > 0 && s.err == nil {
 		var n int
@@ -70,7 +71,7 @@ func (s *sender) setStalled(since *time.Time) {
 	}
 }
 
-// StalledInAll returns for how long all past writes have waited for the other end. Any goroutine may call it.
+// StalledInAll returns the total time that past writes have waited for the other end. Any goroutine may call it.
 func (c *Conn) StalledInAll() time.Duration { return time.Duration(c.sender.stalls.Load()) }
 
 // OnStall sets a function that a write calls before it waits for the other end. The function must not write.

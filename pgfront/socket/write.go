@@ -12,9 +12,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// WriteWithin writes messages, and fails if the client neither reads nor answers for the duration timeout. 0 means no
-// limit. After a timeout or GiveUp it returns a *pgerror.Error, and the remaining bytes, which can still be written.
-// With TLS it returns no bytes, because TLS cannot resume a write.
+// WriteWithin writes messages, and fails if the client neither reads nor answers within the timeout. A timeout of 0
+// means no limit. After a timeout or GiveUp it returns a *pgerror.Error, and the remaining bytes, which can still be
+// written. With TLS it returns no bytes, because TLS cannot resume a write.
 func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []byte, err error) {
 	if c, ok := conn.(*Conn); ok && c.tls != nil {
 		c.below.timeout.Store(int64(timeout))

@@ -15,7 +15,7 @@ type Analyze struct {
 	Targets []AnalyzeTarget
 }
 
-// AnalyzeTarget is a stream that ANALYZE names, with any columns.
+// AnalyzeTarget is a stream that ANALYZE names, together with the listed columns, if there are any.
 type AnalyzeTarget struct {
 	Stream  Name
 	Columns []string

@@ -17,7 +17,7 @@ type Cache struct {
 	grammar []Syntax
 	mu      sync.RWMutex // guards what follows
 	byText  map[cacheKey]*cached
-	ring    []*cached // every entry, in the order in which the hand visits them
+	ring    []*cached // every entry, in the order in which the clock hand visits them
 	hand    int
 	bytes   int
 }
@@ -25,28 +25,29 @@ type Cache struct {
 // CacheLimits bound a Cache. A text that would take more than an eighth of
 // Bytes is never kept: it is bulk data rather than a statement.
 type CacheLimits struct {
-	Entries int // texts
+	Entries int // the maximum number of texts
 	Bytes   int // estimated bytes of the texts and their statements
 }
 
-// cached is a cache entry. Eviction uses the CLOCK algorithm: a look-up sets used, and the clock hand clears it in
-// passing. The hand evicts the first entry whose flag is already clear. used is the only field that changes without
-// the lock.
+// cached is a cache entry. Eviction uses the CLOCK algorithm: a look-up sets the flag "used", and the clock hand clears
+// the flag in passing. The hand evicts the first entry whose flag is already clear. That flag is the only field that
+// changes without the lock.
 type cached struct {
 	key        cacheKey
 	statements []Statement // set if the key is a query
 	template   *template   // set if the key is a shape
-	index      int         // in ring
+	index      int         // the entry's index in Cache.ring
 	used       atomic.Bool
 }
 
-// cacheKey is the text of a query, or the shape of many: see shapeOf.
+// cacheKey is the text of a query, or the shape that many queries share: see shapeOf.
 type cacheKey struct {
 	text  string
 	shape bool
 }
 
-// NewCache makes an empty cache. The zero limits keep nothing. grammar is as for Parse.
+// NewCache makes an empty cache. With zero limits, the cache keeps nothing. The grammar has the same meaning as for
+// Parse.
 func NewCache(limits CacheLimits, grammar ...Syntax) *Cache {
 	return &Cache{limits: limits, grammar: grammar, byText: make(map[cacheKey]*cached)}
 }
@@ -69,7 +70,7 @@ func (c *Cache) ParseAdmitted(query string, admit Admit) ([]Statement, error) {
 	return statements, nil
 }
 
-// parseByShape is Parse, with the help of an earlier query of the same shape.
+// parseByShape is like Parse, but reuses the tree of an earlier query of the same shape.
 func (c *Cache) parseByShape(query string, admit Admit) ([]Statement, error) {
 	shape, integers := shapeOf(query)
 	if integers == nil {
@@ -99,7 +100,7 @@ func (c *Cache) ParseOne(query string) (Statement, error) {
 	return Only(query, statements)
 }
 
-// Only returns the one statement of a query that is prepared, or *Empty if it has none.
+// Only returns the single statement of a query that is being prepared, or *Empty if the query has no statement.
 func Only(query string, statements []Statement) (Statement, error) {
 	switch len(statements) {
 	case 0:
@@ -128,7 +129,7 @@ func (c *Cache) keep(e *cached) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byText[e.key] != nil {
-		return // another goroutine was first
+		return // another goroutine has added the entry first
 	}
 	for len(c.ring) >= c.limits.Entries || c.bytes+size > c.limits.Bytes {
 		c.drop(c.victim())

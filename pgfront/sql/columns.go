@@ -14,14 +14,14 @@ type ColumnDef struct {
 	Name        string
 	Type        *pg_query.TypeName
 	NotNull     bool
-	Nullable    bool           // it says NULL
+	Nullable    bool           // the declaration says NULL explicitly
 	Collated    bool           // it has a COLLATE clause, which names the one order that WALLE supports
 	Default     *pg_query.Node // nil if there is none
-	Counter     *CounterDef    // likewise
-	IfNotExists bool           // of ADD COLUMN
+	Counter     *CounterDef    // nil if the column has no counter
+	IfNotExists bool           // ADD COLUMN has IF NOT EXISTS
 }
 
-// columnDefs is (name type …, …), as in CREATE TABLE.
+// columnDefs reads a list of the form (name type …, …), as in CREATE TABLE.
 func (p *Parser) columnDefs(s *CreateStream) {
 	open := p.peek()
 	tree := p.asTableStatement("CREATE TABLE t", min(p.closing(p.next)+1, len(p.tokens)))
@@ -46,8 +46,8 @@ func (p *Parser) columnDefs(s *CreateStream) {
 	}
 }
 
-// asTableStatement parses the tokens before index end with PostgreSQL's parser, as if they followed beginning, such
-// as "CREATE TABLE t". The tokens keep their offsets, as in parseExpression.
+// asTableStatement parses the tokens up to the given end with PostgreSQL's parser, as if they followed the given text,
+// such as "CREATE TABLE t". The tokens keep their offsets, as in parseExpression.
 func (p *Parser) asTableStatement(beginning string, end int) *pg_query.Node {
 	tokens := p.tokens[p.next:end]
 	p.next = end
@@ -119,7 +119,7 @@ func (p *Parser) refuseColumnOptions(n *pg_query.ColumnDef) {
 }
 
 // IsConstant reports whether an expression has only literals, operators and arrays. A cast of anything but a literal
-// may be evaluated anew each time: 'now'::text::date.
+// does not count, because it may be evaluated anew each time, as 'now'::text::date is.
 func IsConstant(n *pg_query.Node) bool {
 	switch e := n.GetNode().(type) {
 	case *pg_query.Node_AConst:

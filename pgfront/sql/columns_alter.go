@@ -21,15 +21,16 @@ const (
 	ValidateCheck
 )
 
-// ColumnAction is one action of AlterColumns. Its ColumnDef has the name of the column or the check, and what the verb needs.
+// ColumnAction is one action of AlterColumns. Its ColumnDef has the name of the column or the check, and any other
+// parts that the verb needs.
 type ColumnAction struct {
 	Verb ColumnVerb
 	ColumnDef
-	IfExists bool               // of DropColumn and DropCheck
-	Cascade  bool               // of DropCheck
-	Check    CheckDef           // of AddCheck
-	Key      UniqueKey          // of AddKey. With Index, DropCheck stands for DROP INDEX
-	Using    *pg_query.TypeName // of SetType: the type in USING name::type, or nil
+	IfExists bool               // used by DropColumn and DropCheck
+	Cascade  bool               // used by DropCheck
+	Check    CheckDef           // used by AddCheck
+	Key      UniqueKey          // used by AddKey. If Key.Index is set, a DropCheck stands for DROP INDEX
+	Using    *pg_query.TypeName // used by SetType: the type in USING name::type, or nil
 }
 
 // Pass returns the pass in which an action is carried out. Lower passes run first.
@@ -40,7 +41,7 @@ func (a ColumnAction) Tightens() bool {
 	return a.Verb == AddKey || a.Verb == SetNotNull || (a.Verb == AddColumn && a.NotNull && !IsConstant(a.Default))
 }
 
-// columnActions is a list of ADD, DROP and ALTER [COLUMN] …, as in ALTER TABLE.
+// columnActions reads a list of ADD, DROP and ALTER [COLUMN] …, as in ALTER TABLE.
 func (p *Parser) columnActions() AlterAction {
 	at := p.peek().start - p.base
 	var all AlterColumns
@@ -109,8 +110,8 @@ func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAc
 	return a, keys
 }
 
-// usingCast accepts the USING that tools for migrations write: the column itself, or a cast of it. It returns the type
-// of the cast, or nil.
+// usingCast accepts the USING clause that migration tools write, which is either the column itself or a cast of the
+// column. It returns the type of the cast, or nil.
 func (p *Parser) usingCast(using *pg_query.Node, column string, at int32) *pg_query.TypeName {
 	cast := using.GetTypeCast()
 	if cast != nil {

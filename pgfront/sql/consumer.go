@@ -27,7 +27,7 @@ var consumerVerbs = []Syntax{
 // OfConsumer reports whether a statement names a consumer, and not a stream.
 func OfConsumer(stmt Statement) bool { return strings.HasSuffix(stmt.Tag(), " CONSUMER") }
 
-// claimedName reads what CLAIM, RENEW or RELEASE names. Consumers are in no schema.
+// claimedName reads the name after CLAIM, RENEW or RELEASE. The name of a consumer has no schema.
 func (p *Parser) claimedName(stmt Statement) Name {
 	if OfConsumer(stmt) {
 		return Name{Location: p.peek().start - p.base, Name: p.Identifier()}

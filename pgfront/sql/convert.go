@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// convert turns a statement of PostgreSQL's parser into ours.
+// convert turns a statement from PostgreSQL's parser into a Statement of this package.
 func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 	src, err := p.source()
 	if err != nil {
@@ -76,8 +76,8 @@ func (p piece) convert(node *pg_query.Node) (Statement, *pgerror.Error) {
 	return p.unsupported(src), nil
 }
 
-// sub converts the statement nested in this one. If that is one of WALLE's own statements, the tree has only a
-// placeholder for it, so its text is parsed separately.
+// sub converts a nested statement. If the nested statement is one of WALLE's own, the tree has only a placeholder for
+// it, so its text is parsed separately.
 func (p piece) sub(node *pg_query.Node) (Statement, *pgerror.Error) {
 	inner, ok := p.inner()
 	if !ok {
@@ -206,7 +206,7 @@ func (p piece) copy(src Source, n *pg_query.CopyStmt) (Statement, *pgerror.Error
 }
 
 func (p piece) prepare(src Source, n *pg_query.PrepareStmt) (Statement, *pgerror.Error) {
-	src.params = 0 // $1 is for EXECUTE to fill
+	src.params = 0 // the parameters belong to the inner statement, and EXECUTE supplies their values
 	s := &Prepare{Source: src, Name: n.GetName()}
 	for _, t := range n.GetArgtypes() {
 		s.Types = append(s.Types, t.GetTypeName())

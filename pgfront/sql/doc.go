@@ -1,7 +1,6 @@
-// Package sql turns SQL text into statement values: what arrives in a Query or
-// Parse message leaves as an *Insert, a *ClaimStream, a *Select. It knows the
-// grammar and nothing else: whether a stream or a column exists, what type a
-// parameter has, and what a statement does, is for the planner to say.
+// Package sql turns SQL text into statement values: what arrives in a Query or Parse message leaves as an *Insert, a
+// *ClaimStream, a *Select. It knows the grammar and nothing else. The planner decides whether a stream or a column
+// exists, what type a parameter has, and what a statement does.
 //
 // # Two grammars
 //

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Generic is a query with parameters in the place of the literals that a driver has probably written into it. All
-// queries that come from the same statement in a program then have the same Text, and can share a plan.
+// Generic is a query with parameters in place of the literals that a driver has probably substituted for its own
+// parameters. All queries that come from the same statement in a program then have the same Text, and can share a plan.
 //
 // A parameter does not always mean what a literal does: ORDER BY 1, date '2026-01-01', tail('s'). So only literals in
 // the following places are replaced. A string literal may have a cast.
@@ -28,7 +28,7 @@ type Literal struct {
 	IsString bool
 }
 
-// A longer query is bulk data, and seldom has the form of another one.
+// These limits exclude long queries, which are bulk data and seldom share their form with another query.
 const (
 	maxGenericBytes  = 16 << 10
 	maxGenericTokens = 256
@@ -64,8 +64,8 @@ func MaybeGeneric(query string) (g Generic, ok bool) {
 	return Generic{Text: b.generic.String(), Literals: b.literals, original: original}, true
 }
 
-// AsWritten returns a copy of parsed, the statement parsed from g.Text, that shows the original query's text. It is
-// for monitoring views. Do not plan it, since its locations refer to g.Text.
+// AsWritten takes the statement that was parsed from g.Text, and returns a copy that shows the original query's text.
+// The copy is for monitoring views. Do not plan the copy, since its locations refer to g.Text.
 func (g *Generic) AsWritten(parsed Statement) Statement {
 	g.original.fingerprint = parsed.Fingerprint()
 	if s, ok := parsed.(*Select); ok {
@@ -80,7 +80,7 @@ func (g *Generic) AsWritten(parsed Statement) Statement {
 type generalizer struct {
 	piece
 	generic  strings.Builder
-	copied   int32 // how many bytes of the query have been copied to generic
+	copied   int32 // how many bytes of the query have been copied to b.generic
 	literals []Literal
 }
 
@@ -101,7 +101,7 @@ func (b *generalizer) needsLiterals() bool {
 	return false
 }
 
-// replaceValues replaces the literals that are whole values of the rows of an INSERT.
+// replaceValues replaces each literal that forms a whole value in a row of an INSERT.
 func (b *generalizer) replaceValues() {
 	endsValue := func(i int) bool { return b.at(i, ',') || b.at(i, ')') }
 	for row := b.find("values") + 1; b.at(row, '('); {
@@ -112,7 +112,7 @@ func (b *generalizer) replaceValues() {
 			} else if b.at(i, '(') {
 				i = b.closing(i)
 			} else if b.at(i, '[') {
-				return // its commas do not separate values
+				return // the commas within square brackets do not separate values
 			}
 		}
 		if !b.at(end+1, ',') {
@@ -122,7 +122,7 @@ func (b *generalizer) replaceValues() {
 	}
 }
 
-// replaceOperands replaces the literals with which the WHERE of a SELECT compares.
+// replaceOperands replaces the literals that are operands of comparisons in the WHERE clause of a SELECT.
 func (b *generalizer) replaceOperands() {
 	endsWhere := func(i int) bool {
 		return i == len(b.tokens) || b.isOneOf(i, "group", "having", "window", "order", "limit", "offset", "fetch", "for")
@@ -144,7 +144,8 @@ func (b *generalizer) replaceOperands() {
 	}
 }
 
-// replace puts a parameter in the place of the literal at i, if there is one, and the expression ends after it.
+// replace substitutes a parameter for the token at index i, if that token is a literal and the expression ends after
+// it.
 func (b *generalizer) replace(i int, ends func(i int) bool) {
 	l, next, ok := b.maybeLiteral(i)
 	if hasCast := l.IsString && b.isOperator(next, "::"); !ok || !(hasCast || ends(next)) {
@@ -161,7 +162,7 @@ func (b *generalizer) replace(i int, ends func(i int) bool) {
 	b.copied = b.tokens[next-1].end
 }
 
-// maybeLiteral reads the literal at i. next is the token after it.
+// maybeLiteral reads the literal at i. The result next is the index of the token after the literal.
 func (b *generalizer) maybeLiteral(i int) (l Literal, next int, ok bool) {
 	sign := ""
 	if b.isOperator(i, "-") {

@@ -73,8 +73,8 @@ func indexOrders(n *pg_query.IndexStmt) (orders []state.Order) {
 	return orders
 }
 
-// unsupportedInIndex names the part of a CREATE INDEX that is not supported, with a hint at the nearest supported
-// form. what is "" if all of it is supported.
+// unsupportedInIndex names the part of a CREATE INDEX that is not supported, with a hint at the nearest supported form.
+// The first result is "" if the whole statement is supported.
 func unsupportedInIndex(n *pg_query.IndexStmt) (what, hint string) {
 	switch {
 	case n.GetUnique() && slices.Contains(indexedKey(n).Columns, ""):

@@ -81,7 +81,7 @@ func writesData(with *pg_query.WithClause) bool {
 	return false
 }
 
-// returningReadsWith reports whether a subquery in RETURNING names a query of the WITH in front of INSERT.
+// returningReadsWith reports whether a subquery in RETURNING refers to a query of the WITH clause that precedes INSERT.
 func returningReadsWith(n *pg_query.InsertStmt) bool {
 	returning := &pg_query.SelectStmt{TargetList: n.GetReturningList()}
 	return slices.ContainsFunc(n.GetWithClause().GetCtes(), func(cte *pg_query.Node) bool {

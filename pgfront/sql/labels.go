@@ -12,8 +12,8 @@ type Comment struct {
 	Source
 	Relation Name
 	Index    bool   // Relation is an index
-	Column   string // "" unless it is on a column
-	Is       string // "" removes the comment, as NULL does
+	Column   string // "" unless the comment is on a column
+	Is       string // the text of the comment; "" removes the comment, as NULL does
 }
 
 // RenameRelation is ALTER INDEX or ALTER SEQUENCE with RENAME TO.

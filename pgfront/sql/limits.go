@@ -32,7 +32,7 @@ const (
 	maxParam = 65535
 )
 
-// checkText refuses what must not even be scanned.
+// checkText refuses a text that must not even be scanned.
 func checkText(query string) *pgerror.Error {
 	if len(query) > MaxQuery {
 		return ErrTooLong(len(query))
@@ -95,8 +95,8 @@ func errTooManyTokens(query string, t token, limit int) *pgerror.Error {
 
 // level is an open bracket, or the statement itself, while tokens are weighed.
 type level struct {
-	below   int // weight of what is around this level
-	chain   int // weight of the arms of UNION and its kin before this one
+	below   int // the weight of the levels that enclose this one
+	chain   int // the weight of the earlier arms of a UNION, INTERSECT or EXCEPT
 	longest int // weight of the arm's heaviest element so far
 	run     int // weight of the current element
 }

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// nodesOf returns the nodes of a tree that have type T, each before those below it.
+// nodesOf returns the nodes of a tree that have type T, parents before their descendants.
 func nodesOf[T proto.Message](tree proto.Message) iter.Seq[T] {
 	return func(yield func(T) bool) { yieldNodes(tree.ProtoReflect(), yield) }
 }
@@ -20,12 +20,13 @@ func yieldNodes[T proto.Message](m protoreflect.Message, yield func(T) bool) (mo
 	return allBelow(m, func(below protoreflect.Message) bool { return yieldNodes(below, yield) })
 }
 
-// deeperThan reports whether a tree has more than so many levels of messages.
+// deeperThan reports whether a tree has more than the given number of levels of messages.
 func deeperThan(m protoreflect.Message, levels int) bool {
 	return levels == 0 || !allBelow(m, func(below protoreflect.Message) bool { return !deeperThan(below, levels-1) })
 }
 
-// allBelow visits the messages directly below m until visit returns false, and reports whether it never did.
+// allBelow calls the function visit for each message directly below m, until that function returns false. It reports
+// whether all calls have returned true.
 func allBelow(m protoreflect.Message, visit func(protoreflect.Message) bool) bool {
 	more := true
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {

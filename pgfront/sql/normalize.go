@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Statistics and the log of slow statements know a statement by its normal form, which has no values and no comments:
+// The statistics and the log of slow statements identify a statement by its normal form, which has no values and no
+// comments:
 //
 //	INSERT INTO s VALUES (-1, 'a'), (2, $1)     INSERT INTO s VALUES ($2, $3) /*, ... */
 //	SELECT * FROM s WHERE n IN (1, 2, 3)        SELECT * FROM s WHERE n IN ($1 /*, ... */)
@@ -46,7 +47,7 @@ func (s *Source) Normalized() string {
 	return b.String()
 }
 
-// pieceOf returns the tokens of a statement's text; none if they are too many.
+// pieceOf returns the tokens of a statement's text. It returns no tokens if there are too many.
 func pieceOf(text string) piece {
 	s, err := scan(text, maxTokens)
 	if err != nil {
@@ -55,7 +56,8 @@ func pieceOf(text string) piece {
 	return piece{scanned: s, tokens: s.tokens[:len(s.tokens)-1]}
 }
 
-// fingerprint is FNV-1a of the normal form. hash/fnv would need a copy of each word in lower case.
+// fingerprint computes the FNV-1a hash of the normal form. It does not use hash/fnv, which would need a lower-case copy
+// of each word.
 func (p piece) fingerprint() uint64 {
 	const basis, prime = 14695981039346656037, 1099511628211
 	hash := uint64(basis)
@@ -78,7 +80,7 @@ func (p piece) fingerprint() uint64 {
 type element uint8
 
 const (
-	elementToken element = iota // as it was written
+	elementToken element = iota // a token as it was written
 	elementValue                // a literal or a parameter
 	elementMore                 // all but the first of the values in a list, or of the rows of VALUES
 )
@@ -153,8 +155,8 @@ func (p piece) repetitions(i int) (from, to int) {
 	return from, to
 }
 
-// settingValues returns the index at which the values of SET or ALTER ROLE … SET begin, which may be written like names.
-// For other statements it is beyond the last token.
+// settingValues returns the index at which the values of SET or ALTER ROLE … SET begin. Those values may be written
+// like names. For other statements, the index is beyond the last token.
 func (p piece) settingValues() int {
 	altersRole := p.isOneOf(0, "alter") && p.isOneOf(1, "role", "user")
 	if !altersRole && !p.isOneOf(0, "set") {

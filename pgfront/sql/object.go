@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// HasObject is a statement that is about something with a name.
+// HasObject is a statement that concerns a named object.
 type HasObject interface {
 	// Object is the name of the stream, role, node or other object, without quotes. Commas separate several names.
 	Object() string
@@ -31,7 +31,7 @@ func (s *AlterOwner) Object() string     { return s.Name }
 func (s *ReassignOwned) Object() string  { return roleObjects(s.Roles...) }
 func (s *DropOwned) Object() string      { return roleObjects(s.Roles...) }
 
-// Object is the stream that is copied, or that COPY walle.restore makes.
+// Object returns the stream that is copied, or the stream that COPY walle.restore creates.
 func (s *Copy) Object() string {
 	name := s.Stream.Name
 	for _, o := range s.Options {
@@ -42,7 +42,7 @@ func (s *Copy) Object() string {
 	return name
 }
 
-// Object is what the privileges are on.
+// Object returns the objects to which the privileges apply.
 func (s *Grant) Object() string {
 	names := slices.Clone(s.Names)
 	for _, n := range s.Streams {
@@ -51,7 +51,7 @@ func (s *Grant) Object() string {
 	return objects(names)
 }
 
-// Object is the roles whose future objects get the privileges.
+// Object returns the roles whose future objects get the privileges.
 func (s *AlterDefaults) Object() string {
 	if len(s.For) == 0 {
 		return roleObjects(Role{As: RoleCurrent})

@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Parse parses all statements of a query. It omits empty statements, so an empty query yields none. An error is
-// always a *pgerror.Error, and means that none of the statements may be run. grammar lists additional statements,
-// beyond SQL and the stream verbs.
+// Parse parses all statements of a query. It omits empty statements, so an empty query yields none. An error is always
+// a *pgerror.Error, and means that none of the statements may be run. The parameter grammar lists additional
+// statements, beyond SQL and the stream verbs.
 func Parse(query string, grammar ...Syntax) ([]Statement, error) {
 	return parseAdmitted(query, grammar, nil)
 }
@@ -21,11 +21,11 @@ func Parse(query string, grammar ...Syntax) ([]Statement, error) {
 // error, parsing stops.
 type Admit func(bytes int64) error
 
-// These estimate the parser's memory for each statement, and for each token that PostgreSQL's parser reads. They
-// include the copies of the tree in C.
+// These constants estimate the parser's memory for each statement, and for each token that PostgreSQL's parser reads.
+// They include the copies of the tree in C.
 const bytesPerStatement, bytesPerToken = 2 << 10, 460
 
-// ask asks Admit, if there is one.
+// ask calls the Admit function, if there is one.
 func (s *scanned) ask(bytes int) *pgerror.Error {
 	if s.admit == nil {
 		return nil
@@ -104,7 +104,7 @@ func (s *scanned) piece(tokens []token, after token) piece {
 	return p
 }
 
-// parse gives a statement to the parser that knows it.
+// parse passes a statement to whichever of the two parsers knows its grammar.
 func (p piece) parse() (Statement, error) {
 	if err := cmp.Or(p.weigh(p.tokens), p.checkCopies(), p.ask(bytesPerStatement)); err != nil {
 		return nil, err

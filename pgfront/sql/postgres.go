@@ -34,7 +34,7 @@ func (p piece) parseSQL() (Statement, *pgerror.Error) {
 	return p.convert(node)
 }
 
-// inner is the statement within EXPLAIN, PREPARE, DECLARE and COPY.
+// inner returns the statement that is nested in an EXPLAIN, PREPARE, DECLARE or COPY.
 func (p piece) inner() (piece, bool) {
 	first, end := 0, len(p.tokens)
 	switch {
@@ -57,7 +57,7 @@ func (p piece) inner() (piece, bool) {
 	return piece{scanned: p.scanned, tokens: p.tokens[first:end], after: after, base: p.base}, true
 }
 
-// explained is the index of the token behind EXPLAIN and its options.
+// explained returns the index of the first token after EXPLAIN and its options.
 func (p piece) explained() int {
 	i := 1
 	if p.at(1, '(') && len(p.tokens) > 2 && !p.at(2, '(') && !p.startsQuery(p.tokens[2]) {
@@ -72,7 +72,7 @@ func (p piece) explained() int {
 
 func (p piece) at(i int, c byte) bool { return i < len(p.tokens) && p.is(p.tokens[i], c) }
 
-// find is the index of the first such word outside of brackets, or -1.
+// find returns the index of the word's first occurrence outside of brackets, or -1.
 func (p piece) find(word string) int {
 	for i := 0; i < len(p.tokens); i++ {
 		if p.at(i, '(') {
@@ -84,8 +84,8 @@ func (p piece) find(word string) int {
 	return -1
 }
 
-// closing is the index of the bracket that closes the one at i, or the number
-// of tokens when there is none.
+// closing returns the index of the bracket that closes the one at index i. If there is no such bracket, it returns the
+// number of tokens.
 func (p piece) closing(i int) int {
 	depth := 0
 	for ; i < len(p.tokens); i++ {
@@ -120,8 +120,8 @@ func (p piece) parseTree(text string) (*pg_query.Node, *pgerror.Error) {
 	return tree.Stmts[0].Stmt, nil
 }
 
-// tokensIn counts the piece's tokens that are present in text, an argument for parseTree. Tokens that were replaced
-// with blanks do not count.
+// tokensIn counts the piece's tokens that are present in a text that is about to be passed to parseTree. Tokens that
+// were replaced with blanks do not count.
 func (p piece) tokensIn(text string) (n int) {
 	for _, t := range p.tokens {
 		if at := int(t.start - p.base); at >= 0 && at < len(text) && text[at] != ' ' {
@@ -131,9 +131,9 @@ func (p piece) tokensIn(text string) (n int) {
 	return n
 }
 
-// errPostgres converts an error of PostgreSQL's parser. It makes the position relative to the whole query, and adds
-// the SQLSTATE that pg_query omits. text has the same byte offsets as the query, but blanks may have replaced some
-// characters.
+// errPostgres converts an error of PostgreSQL's parser. It makes the position relative to the whole query, and adds the
+// SQLSTATE that pg_query omits. The given text has the same byte offsets as the query, but blanks may have replaced
+// some characters.
 func (p piece) errPostgres(text string, err error) *pgerror.Error {
 	var failed *parser.Error
 	if !errors.As(err, &failed) {

@@ -14,15 +14,17 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// CutAtColumns prints an expression without parameters in a normal form, and in parentheses unless it is a column or a
-// call. It returns the names of its columns, and the texts before, between and after them.
+// CutAtColumns prints an expression that has no parameters in a normal form. The form is enclosed in parentheses unless
+// the expression is a column or a call. CutAtColumns returns the names of the expression's columns, and the texts
+// before, between and after those columns.
 func CutAtColumns(e *pg_query.Node) (texts, columns []string, err error) {
 	var names []string
 	e = proto.CloneOf(e)
 	for n := range nodesOf[*pg_query.Node](e) {
 		if call := n.GetFuncCall(); call != nil { // the printer omits the parentheses around a form such as AT TIME ZONE
 			call.Funcformat = pg_query.CoercionForm_COERCE_EXPLICIT_CALL
-			if overload.IsUUIDAlias(syntax.Names(call.Funcname)) { // so a dump needs no extension, and any release reads it
+			// Print the built-in name, so that a dump needs no extension and any release can read it.
+			if overload.IsUUIDAlias(syntax.Names(call.Funcname)) {
 				call.Funcname = []*pg_query.Node{pg_query.MakeStrNode("gen_random_uuid")}
 			}
 		}
@@ -41,7 +43,7 @@ func CutAtColumns(e *pg_query.Node) (texts, columns []string, err error) {
 	p, at := pieceOf(text), 0
 	for _, t := range p.tokens {
 		if t.kind == tokenParam {
-			number, _ := strconv.Atoi(p.text(t)[1:]) // it was printed above
+			number, _ := strconv.Atoi(p.text(t)[1:]) // the printer above has written this number, so it is valid
 			texts, columns, at = append(texts, text[at:t.start]), append(columns, names[number-1]), int(t.end)
 		}
 	}
@@ -60,13 +62,15 @@ func printFaithfully(e *pg_query.Node) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if meant := structureOf(enclosed); meant == "" || structureOf(plain) == meant { // "": too deep to be read again
+	// "" means that the text is too deeply nested to be parsed again.
+	if meant := structureOf(enclosed); meant == "" || structureOf(plain) == meant {
 		return plain, nil
 	}
 	return enclosed, nil
 }
 
-// structureOf returns a text that is equal for expressions that are parsed alike; "" if there is an error.
+// structureOf returns a text that is the same for all expressions that parse to the same tree. It returns "" after an
+// error.
 func structureOf(expression string) string {
 	list, err := Parse("SELECT (" + expression + ")")
 	if err != nil {

@@ -6,7 +6,7 @@ import "strings"
 type Receive struct {
 	Source
 	Consumer    string
-	Columns     []ReceivedColumn // nil if it names none
+	Columns     []ReceivedColumn // nil if the statement names no columns
 	Limit, Wait *Value
 	Process     *Value
 }
@@ -89,8 +89,8 @@ func (s *Control) Parse(p *Parser) {
 	}
 }
 
-// clause reads a keyword and the expression after it, which stops before any word in ends. It returns nil if the
-// keyword is absent.
+// clause reads a keyword and the expression after it, which stops before any of the given end words. It returns nil if
+// the keyword is absent.
 func (p *Parser) clause(keyword string, ends ...string) *Value {
 	if !p.Maybe(keyword) {
 		return nil

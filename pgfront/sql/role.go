@@ -10,7 +10,7 @@ import (
 
 // Role is the name of a role in a statement, or a word that stands for one.
 type Role struct {
-	Name string // "public" is every role
+	Name string // "public" stands for every role
 	As   RoleWord
 }
 
@@ -28,20 +28,20 @@ type (
 	CreateRole struct {
 		Source
 		Role    string
-		User    bool // it may log in, unless an option says something else
+		User    bool // the role may log in, unless an option says otherwise
 		Options []RoleOption
 	}
 	// AlterRole is ALTER ROLE, USER or GROUP with options.
 	AlterRole struct {
 		Source
 		Role    Role
-		Drop    bool // ALTER GROUP … DROP USER: the option has the members
+		Drop    bool // the statement is ALTER GROUP … DROP USER, and the option lists the members
 		Options []RoleOption
 	}
 	// SetRoleDefault is ALTER ROLE … SET or RESET.
 	SetRoleDefault struct {
 		Source
-		Role     Role // without a name: ALL
+		Role     Role // a Role without a name stands for ALL
 		Database string
 		Set      Statement // *Set or *Reset
 	}
@@ -71,9 +71,9 @@ type (
 		Revoke     bool
 		On         GrantTarget
 		AllIn      bool     // ON ALL … IN SCHEMA: Names has the schemas
-		Streams    []Name   // of GrantStreams
-		Names      []string // of other objects
-		Privileges []string // in lower case; none: all
+		Streams    []Name   // used if the target is GrantStreams
+		Names      []string // the names of objects other than streams
+		Privileges []string // in lower case; an empty list means all privileges
 		Columns    bool     // some privileges are limited to columns
 		To         []Role
 		Option     bool
@@ -85,7 +85,7 @@ type (
 		Source
 		For     []Role
 		Schemas []string
-		Grant   *Grant // without objects
+		Grant   *Grant // this Grant names no objects
 	}
 	// AlterOwner is ALTER SCHEMA or DATABASE … OWNER TO.
 	AlterOwner struct {
@@ -111,7 +111,7 @@ type (
 // RoleOption is an option of CREATE and ALTER ROLE.
 type RoleOption struct {
 	Option
-	Roles []Role // of IN ROLE, ROLE and ADMIN
+	Roles []Role // used by IN ROLE, ROLE and ADMIN
 }
 
 // GrantTarget is the kind of object that a GRANT applies to, as error messages name it.
@@ -133,7 +133,7 @@ var grantTargets = map[pg_query.ObjectType]GrantTarget{
 	pg_query.ObjectType_OBJECT_TYPE: GrantTypes, pg_query.ObjectType_OBJECT_SCHEMA: GrantSchemas, pg_query.ObjectType_OBJECT_DATABASE: GrantDatabases,
 }
 
-// roles reads a statement about roles and rights; it is nil for anything else.
+// roles reads a statement about roles and rights. It returns nil for any other statement.
 func (p piece) roles(src Source, node *pg_query.Node) (Statement, *pgerror.Error) {
 	switch n := node.GetNode().(type) {
 	case *pg_query.Node_CreateRoleStmt:
@@ -176,7 +176,7 @@ func (p piece) roles(src Source, node *pg_query.Node) (Statement, *pgerror.Error
 	return nil, nil
 }
 
-// alterOwner reads ALTER FOREIGN TABLE s OWNER TO r and its like.
+// alterOwner reads ALTER FOREIGN TABLE s OWNER TO r and similar statements.
 func (p piece) alterOwner(src Source, n *pg_query.AlterTableStmt) (Statement, *pgerror.Error) {
 	cmds := n.GetCmds()
 	if len(cmds) != 1 || cmds[0].GetAlterTableCmd().GetSubtype() != pg_query.AlterTableType_AT_ChangeOwner {
@@ -262,7 +262,7 @@ func (p piece) grant(src Source, n *pg_query.GrantStmt) (*Grant, *pgerror.Error)
 	for _, node := range n.GetPrivileges() {
 		priv := node.GetAccessPriv()
 		g.Columns = g.Columns || len(priv.GetCols()) > 0
-		if priv.GetPrivName() != "" { // or it is ALL (columns)
+		if priv.GetPrivName() != "" { // a privilege without a name is ALL (columns)
 			g.Privileges = append(g.Privileges, priv.GetPrivName())
 		}
 	}
@@ -288,8 +288,8 @@ func (p piece) alterDefaults(src Source, n *pg_query.AlterDefaultPrivilegesStmt)
 	return s, nil
 }
 
-// tablesForStreams writes TABLE in the place of the word STREAM in GRANT, REVOKE and ALTER DEFAULT PRIVILEGES, which
-// PostgreSQL's parser would take for a name. text is that of the piece from its base.
+// tablesForStreams replaces the word STREAM with TABLE in GRANT, REVOKE and ALTER DEFAULT PRIVILEGES, because
+// PostgreSQL's parser would take STREAM for a name. The given text is the piece's text, starting at its base.
 func (p piece) tablesForStreams(text string) string {
 	defaults := p.isWord(p.tokens[0], "alter") && len(p.tokens) > 1 && p.isWord(p.tokens[1], "default")
 	on := p.find("on")

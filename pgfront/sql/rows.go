@@ -8,16 +8,16 @@ import (
 )
 
 // PostgreSQL's parser takes 6 µs for each row of VALUES, including the conversion of its tree from C to Go. So in a
-// long list of plain rows it is given only the first row, with blanks in place of the others. This file parses those
-// rows and adds them to the tree. All locations stay the same.
+// long list of plain rows that parser gets only the first row, with blanks in place of the other rows. This file parses
+// the other rows and adds them to the tree. All locations stay the same.
 
-// manyTokens is the number of tokens from which a statement is searched for plain rows.
+// manyTokens is the smallest number of tokens at which a statement is searched for plain rows.
 const manyTokens = 1000
 
 // plainRows are rows of VALUES that consist of numbers, strings, parameters and nulls.
 type plainRows struct {
 	at       int32 // location of the first value of the first row
-	from, to int32 // bytes of the text that the other rows take
+	from, to int32 // the byte range of the text that holds the remaining rows
 	others   []*pg_query.Node
 }
 
@@ -34,7 +34,7 @@ func (p piece) parseRows(text string) (node *pg_query.Node, ok bool) {
 	return node, rows.addTo(node)
 }
 
-// addTo finds the list that begins with the first row, and adds the others behind it.
+// addTo finds the tree's list that begins with the first row, and appends the remaining rows to that list.
 func (r *plainRows) addTo(tree *pg_query.Node) (found bool) {
 	for s := range nodesOf[*pg_query.SelectStmt](tree) {
 		if len(s.ValuesLists) > 0 && locationOf(s.ValuesLists[0].GetList().Items[0]) == r.at {
@@ -71,7 +71,8 @@ func (p piece) plainRows() plainRows {
 	return plainRows{}
 }
 
-// plainRow reads a row at token i. next is the token behind it, or 0 if the row is not plain.
+// plainRow reads a row at token i. The result next is the index of the token after the row, or 0 if the row is not
+// plain.
 func (p piece) plainRow(i int) (row *pg_query.Node, next int) {
 	var values []*pg_query.Node
 	for before := byte('('); p.at(i, before); before = ',' {
@@ -115,7 +116,7 @@ func constant(c *pg_query.A_Const) *pg_query.Node {
 	return &pg_query.Node{Node: &pg_query.Node_AConst{AConst: c}}
 }
 
-// plainNumber is a number in decimal digits. One that is no int4 stays as it was written.
+// plainNumber returns the node for a number in decimal digits. A number that does not fit int4 stays as it was written.
 func plainNumber(sign, digits string, at int32) *pg_query.Node {
 	if n, err := strconv.ParseInt(digits, 10, 32); err == nil {
 		if sign != "" {

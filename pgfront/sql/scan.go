@@ -20,7 +20,7 @@ type scanner struct {
 	allowed int // effort beyond which the text is refused
 }
 
-// scan reads at most limit tokens; more are an error.
+// scan splits a query into tokens. It returns an error if there are more tokens than the limit allows.
 func scan(query string, limit int) (*scanned, *pgerror.Error) {
 	s := &scanner{scanned: scanned{query: query}, allowed: maxEffort + 2*len(query)}
 	s.tokens = make([]token, 0, 2+min(len(query)/6, limit/8)) // a long query with a low limit is mostly a string
@@ -72,7 +72,7 @@ func (s *scanner) next() token {
 	return s.endToken(tokenPunct, start, 1)
 }
 
-// endToken ends a token n bytes from here.
+// endToken ends a token n bytes after the current position.
 func (s *scanner) endToken(kind tokenKind, start, n int) token {
 	s.at += n
 	return token{kind, int32(start), int32(s.at)}
@@ -135,7 +135,7 @@ func (s *scanner) skipComment() bool {
 	return false
 }
 
-// word is an identifier, or the prefix of a string: E'…', B'…', X'…', N'…', U&'…'.
+// word scans an identifier, or a string with a prefix: E'…', B'…', X'…', N'…', U&'…'.
 func (s *scanner) word(start int) token {
 	switch c, quote := s.peek(0)|0x20, s.peek(1); {
 	case quote == '\'' && c == 'e':
@@ -145,7 +145,7 @@ func (s *scanner) word(start int) token {
 		s.at++
 		return s.quoted(start, 0)
 	case quote == '\'' && c == 'n':
-		return s.endToken(tokenWord, start, 1) // NCHAR, and then the string
+		return s.endToken(tokenWord, start, 1) // the N stands for NCHAR, and the string follows as a separate token
 	case c == 'u' && quote == '&' && (s.peek(2) == '\'' || s.peek(2) == '"'):
 		s.at += 2
 		return s.quoted(start, doubles)
@@ -161,7 +161,7 @@ type quoting uint8
 
 const (
 	doubles quoting = 1 << iota // by being doubled; not in B'…' and X'…'
-	escapes                     // behind a backslash, in E'…' alone
+	escapes                     // after a backslash; only in E'…'
 )
 
 // quoted scans a string or quoted identifier, starting at its opening quote.
@@ -259,7 +259,7 @@ func isHex(c byte) bool {
 	return isDigit(c) || 'a' <= c|0x20 && c|0x20 <= 'f'
 }
 
-// dollar is $1, or a string in $tag$ … $tag$.
+// dollar scans a parameter such as $1, or a string in $tag$ … $tag$.
 func (s *scanner) dollar(start int) token {
 	if isDigit(s.peek(1)) {
 		n := 1

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// hidden stands for a password, or the token of a claim, in texts that others may see.
+// hidden stands for a password, or the token of a claim, in texts that other users may see.
 const hidden = "********"
 
 var (
@@ -42,10 +42,10 @@ func hidePassword(query string, err *pgerror.Error) *pgerror.Error {
 	return &told
 }
 
-// givesToken matches a CLAIM or a RENEW, whether it is correct or not, up to the name of the option token.
+// givesToken matches a CLAIM or a RENEW up to the name of the option "token", even if the statement has a syntax error.
 var givesToken = regexp.MustCompile(`(?is)\b(claim|renew)\b.*?\b(stream|consumer)\b.*?[\s(,"/]token\b`)
 
-// hideToken takes what may be the token of a claim out of an error about a query.
+// hideToken removes anything that may be a claim's token from an error about a query.
 func hideToken(query string, err *pgerror.Error) *pgerror.Error {
 	before, quoted, found := strings.Cut(strings.TrimSuffix(err.Message, `"`), `"`)
 	if !found || len(quoted) == 1 && strings.Contains("(),=;", quoted) {
@@ -56,7 +56,7 @@ func hideToken(query string, err *pgerror.Error) *pgerror.Error {
 		return err
 	}
 	if err.Position > 0 && err.Position+utf8.RuneCountInString(quoted) <= position(query, option[1]) {
-		return err // all that it quotes comes before the token
+		return err // everything that the error quotes comes before the token
 	}
 	told := *err
 	told.Message = before + `"` + hidden + `"`
@@ -92,7 +92,8 @@ func (p piece) takesToken() bool {
 	return p.isWord(p.tokens[0], "claim") || p.beginsWith([]string{"renew", "stream"})
 }
 
-// mayNameToken reports whether t is the name of the option token, or a wrong name that may be meant for it.
+// mayNameToken reports whether t is the name of the option "token", or a wrong name by which the client may have meant
+// that option.
 func (p piece) mayNameToken(t token) bool {
 	return !slices.Contains([]string{"lease", "writer", "reader", "renew", "attempt"}, lower(unquote(p.text(t))))
 }
@@ -104,7 +105,7 @@ func (p piece) isPlain(i int) bool {
 	return t.kind == tokenParam || p.is(t, ')') || isCast(t) || isCast(p.tokens[i-1])
 }
 
-// MayHaveCredentials reports whether an address, other than a path, has a user or parameters.
+// MayHaveCredentials reports whether an address, other than a path, contains a user name or query parameters.
 func MayHaveCredentials(address string) bool {
 	return !strings.HasPrefix(address, "/") && strings.ContainsAny(address, "@?")
 }

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Some drivers write parameters into the text, so each of their queries is a new one: … WHERE entry_id > 4711.
-// Parsing takes a third of the time of such a query. But if two texts differ only in the digits of integers,
-// then so do their trees, and all locations are the same. So the second tree is copied from the first.
+// Some drivers write parameters into the text, so each of their queries has a different text: … WHERE entry_id > 4711.
+// Parsing takes a third of the time of such a query. But if two texts differ only in the digits of integers, then so do
+// their trees, and all locations are the same. So the second tree is copied from the first.
 
 const (
 	maxShapeBytes  = 4 << 10
@@ -43,12 +43,12 @@ func shapeOf(query string) (shape string, integers []token) {
 	return string(ones), integers
 }
 
-// template makes the statements of the queries that have one shape. It is safe for use by many goroutines.
+// template builds the statements for all queries of one shape. It is safe for concurrent use.
 type template struct {
 	integers []token
 
 	mu     sync.Mutex                  // guards what follows
-	model  Select                      // the first query's statement; it gets its own tree when values is set
+	model  Select                      // the first query's statement; it gets its own tree when t.values is set
 	values map[int32]*pg_query.Integer // the tree's integer nodes by offset in the query; nil until the second query
 }
 
@@ -77,7 +77,7 @@ func (t *template) findValuesLocked() {
 	t.model.Stmt, t.values = proto.CloneOf(t.model.Stmt), make(map[int32]*pg_query.Integer)
 	for c := range nodesOf[*pg_query.A_Const](t.model.Stmt) {
 		if c.Location < 0 {
-			continue // the parser has added it
+			continue // the parser has added this integer, so it is not in the text
 		}
 		at, value := int32(t.model.base)+c.Location, c.GetIval()
 		if _, twice := t.values[at]; twice {

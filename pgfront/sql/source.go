@@ -40,10 +40,10 @@ func (s *Source) Footprint() int64 {
 // WholeText is the query that the statement was read from. It may have secrets.
 func (s *Source) WholeText() string { return s.query }
 
-// OwnFootprint is Footprint without the query, which the statements of one query share.
+// OwnFootprint is like Footprint, but excludes the query text, which all statements of one query share.
 func OwnFootprint(s Statement) int64 { return s.Footprint() - int64(len(s.WholeText())) }
 
-// Params is the highest n of the $n in the statement.
+// Params returns the highest n among the statement's parameters $n.
 func (s *Source) Params() int { return s.params }
 
 // Position converts a location, a byte offset from where the parser started, to a 1-based character position in the
@@ -56,12 +56,12 @@ func (s *Source) Position(location int32) int {
 	return position(s.query, at)
 }
 
-// position is the 1-based character at a byte of the query.
+// position converts a byte offset in the query to a 1-based character position.
 func position(query string, at int) int {
 	return utf8.RuneCountInString(query[:at]) + 1
 }
 
-// Compact returns a text with one blank in the place of each run of comments and white space.
+// Compact replaces each run of comments and white space in a text with one blank.
 func Compact(text string) string {
 	s, err := scan(text, maxTokens)
 	if err != nil {

@@ -2,8 +2,8 @@ package sql
 
 // Lexeme is a token of a script, for a program that sends the statements one by one.
 type Lexeme struct {
-	Start, End int  // bytes of the script
-	Bare       bool // it is not in quotes
+	Start, End int  // the token's byte range in the script
+	Bare       bool // the token is not in quotes
 }
 
 // Split returns the tokens of each statement of a script, without the semicolons. It does not parse them. An

@@ -45,7 +45,7 @@ import "C"
 import "fmt"
 
 // CheckStack returns an error if a statement within the limits could overflow the stack of a thread. The process
-// enlarges its stacks when it starts, so only a low hard limit causes that.
+// enlarges its stacks when it starts, so only a low hard limit on the stack size causes this error.
 func CheckStack() error {
 	if size := C.smallest_stack(); size < C.min_stack {
 		return fmt.Errorf("the stack size is limited to %d KiB, and the SQL parser needs %d KiB. "+

@@ -9,7 +9,8 @@ type Statement interface {
 	Tag() string
 	// Text is the statement's own text, from its first to its last token.
 	Text() string
-	// Fingerprint and Normalized are a hash and the text of the statement without its values.
+	// Fingerprint and Normalized describe the statement without its values. Fingerprint returns a hash, and Normalized
+	// returns the text.
 	Fingerprint() uint64
 	Normalized() string
 	// Offset is where Text begins in the query, in bytes.
@@ -18,10 +19,10 @@ type Statement interface {
 	WholeText() string
 	// Footprint estimates how many bytes the statement takes in memory, with its WholeText.
 	Footprint() int64
-	// Params is the highest n of the $n that the statement refers to.
+	// Params returns the highest n among the parameters $n that the statement refers to.
 	Params() int
-	// Position turns a Location of the statement or of its pg_query nodes into
-	// what the client is told: the 1-based character in the whole query.
+	// Position turns a Location of the statement or of its pg_query nodes into the position that the client is told,
+	// which is a 1-based character position in the whole query.
 	Position(location int32) int
 }
 
@@ -35,7 +36,7 @@ type Source struct {
 	params int
 	tag    string // the command tag of an OwnStatement
 	tokens int
-	shown  string // the text without a password; "" if there is none
+	shown  string // the text with its secrets masked; "" if the statement has no secret
 
 	fingerprint uint64
 }
@@ -55,16 +56,15 @@ type Column struct {
 	Location int32
 }
 
-// Option is one entry of WITH (name = value, …) and of its like. A name
-// without a value stands for name = true.
+// Option is one entry of WITH (name = value, …) or of a similar list. A name without a value stands for name = true.
 type Option struct {
 	Name     string // in lower case
 	Kind     OptionKind
-	Value    string // a bool is "true" or "false", a list is empty
+	Value    string // "true" or "false" for a boolean; empty for a list
 	List     []string
 	Location int32
 
-	Expression *pg_query.Node // of an OptionParameter
+	Expression *pg_query.Node // set if the kind is OptionParameter
 }
 
 // OptionKind is how an option's value was written.
@@ -89,7 +89,7 @@ type CreateStream struct {
 	Columns     []ColumnDef // nil for a stream of bytes
 	Unique      []UniqueKey
 	Checks      []CheckDef
-	Table       bool // it said CREATE TABLE
+	Table       bool // the statement was written as CREATE TABLE
 	Options     []Option
 }
 
@@ -108,8 +108,9 @@ type AlterStream struct {
 	Stream   Name
 	IfExists bool
 	Action   AlterAction
-	Table    bool   // it said ALTER TABLE
-	Other    string // the kind of relation that the statement expects, such as "a view", if a stream cannot be one
+	Table    bool // the statement was written as ALTER TABLE
+	// The kind of relation that the statement expects, such as "a view", if a stream cannot be of that kind.
+	Other string
 }
 
 // ClaimStream is CLAIM STREAM s [WAIT | NOWAIT | FORCE] [WITH (…)], or CLAIM CONSUMER: see OfConsumer.
@@ -124,9 +125,9 @@ type ClaimStream struct {
 type ClaimMode uint8
 
 const (
-	ClaimWait   ClaimMode = iota // wait until its lease lapses
+	ClaimWait   ClaimMode = iota // wait until the writer's lease lapses
 	ClaimNoWait                  // give up at once
-	ClaimForce                   // fence it
+	ClaimForce                   // fence the writer
 )
 
 // RenewStream is RENEW STREAM s [WITH (…)].
@@ -156,16 +157,16 @@ type TrimStream struct {
 type TailStream struct {
 	Source
 	Stream Name
-	From   *Value         // nil: from what is committed next
-	Where  *pg_query.Node // nil: every entry
+	From   *Value         // if nil, the tail begins with the next entry that is committed
+	Where  *pg_query.Node // if nil, every entry is returned
 }
 
 // Insert is INSERT INTO s. It has Rows, or a Query that makes them.
 type Insert struct {
 	Source
 	Stream  Name
-	Alias   string   // of AS alias, which RETURNING may use
-	Columns []Column // none: every column, in order
+	Alias   string   // the name in AS alias, which RETURNING may use
+	Columns []Column // an empty list means every column, in order
 	// Rows are the rows of VALUES. DEFAULT VALUES is one row without values.
 	Rows [][]Value
 	// Query is the SELECT of INSERT … SELECT, and of any VALUES that is more
@@ -173,12 +174,12 @@ type Insert struct {
 	Query               *pg_query.SelectStmt
 	OverridingSystem    bool // OVERRIDING SYSTEM VALUE
 	OnConflictDoNothing bool
-	ConflictColumns     []Column       // of ON CONFLICT (entry_id)
-	ConflictConstraint  string         // of ON CONFLICT ON CONSTRAINT name
+	ConflictColumns     []Column       // the columns in a clause such as ON CONFLICT (entry_id)
+	ConflictConstraint  string         // the name in ON CONFLICT ON CONSTRAINT name
 	Returning           *ReturningList // nil: no RETURNING
 }
 
-// ReturningList is the target list of RETURNING, each a pg_query.ResTarget.
+// ReturningList is the target list of RETURNING. Each element is a pg_query.ResTarget.
 type ReturningList struct{ Targets []*pg_query.Node }
 
 // Select is SELECT, VALUES or TABLE.
@@ -187,7 +188,7 @@ type Select struct {
 	Stmt *pg_query.SelectStmt
 }
 
-// Explain is EXPLAIN of the statement in it.
+// Explain is EXPLAIN, with the statement that it explains.
 type Explain struct {
 	Source
 	Analyze   bool
@@ -213,7 +214,7 @@ type Copy struct {
 	Query   Statement // *Select or *TailStream, or nil
 	Columns []Column
 	Options []Option
-	Where   *pg_query.Node // of COPY … FROM STDIN WHERE
+	Where   *pg_query.Node // the condition in COPY … FROM STDIN WHERE
 }
 
 // Begin is BEGIN and START TRANSACTION.
@@ -270,8 +271,8 @@ type Set struct {
 	Local   bool // until the end of the transaction
 }
 
-// SetTransaction is SET TRANSACTION, and with Session set it is
-// SET SESSION CHARACTERISTICS AS TRANSACTION.
+// SetTransaction is SET TRANSACTION. If the field Session is true, it is SET SESSION CHARACTERISTICS AS TRANSACTION
+// instead.
 type SetTransaction struct {
 	Source
 	Modes   TransactionModes
@@ -281,21 +282,21 @@ type SetTransaction struct {
 // Show is SHOW name, or SHOW ALL.
 type Show struct {
 	Source
-	Name string // empty with All
+	Name string // empty if All is set
 	All  bool
 }
 
 // Reset is RESET name, or RESET ALL.
 type Reset struct {
 	Source
-	Name string // empty with All
+	Name string // empty if All is set
 	All  bool
 }
 
 // Discard is DISCARD ALL, PLANS, SEQUENCES or TEMP.
 type Discard struct {
 	Source
-	Target string // that word in upper case
+	Target string // the word after DISCARD, in upper case
 }
 
 // SetConstraints is SET CONSTRAINTS.
@@ -324,7 +325,7 @@ type Execute struct {
 // Deallocate is DEALLOCATE name, or DEALLOCATE ALL.
 type Deallocate struct {
 	Source
-	Name string // empty with All
+	Name string // empty if All is set
 	All  bool
 }
 
@@ -344,11 +345,11 @@ type Fetch struct {
 	Source
 	Cursor    string
 	Direction FetchDirection
-	Count     int64 // FetchAll: without limit
+	Count     int64 // the value FetchAll means no limit
 	Move      bool
 }
 
-// FetchDirection says how Count of Fetch is counted.
+// FetchDirection says how Fetch.Count is interpreted.
 type FetchDirection uint8
 
 const (
@@ -364,7 +365,7 @@ const FetchAll = int64(1<<63 - 1)
 // CloseCursor is CLOSE name, or CLOSE ALL.
 type CloseCursor struct {
 	Source
-	Name string // empty with All
+	Name string // empty if All is set
 	All  bool
 }
 
@@ -377,7 +378,7 @@ type Listen struct {
 // Unlisten is UNLISTEN channel, or UNLISTEN *.
 type Unlisten struct {
 	Source
-	Channel string // empty with All
+	Channel string // empty if All is set
 	All     bool
 }
 

@@ -73,7 +73,7 @@ type (
 	}
 	// ResetOptions is RESET (name, …). The options have no values.
 	ResetOptions struct{ Options []Option }
-	// RenameStream is RENAME TO t [FORCE]. A cluster has it too, without FORCE.
+	// RenameStream is RENAME TO t [FORCE]. ALTER CLUSTER has this action too, but without FORCE.
 	RenameStream struct {
 		To    string
 		Force bool
@@ -147,7 +147,7 @@ func (p *Parser) renameColumn() RenameColumn {
 	return RenameColumn{From: from, To: p.Identifier()}
 }
 
-// alterAction reads an action that streams and consumers have in common; nil if none follows.
+// alterAction reads an action that streams and consumers have in common. It returns nil if no such action follows.
 func (p *Parser) alterAction() AlterAction {
 	switch {
 	case p.Maybe("cancel"):
@@ -166,7 +166,7 @@ func (p *Parser) alterAction() AlterAction {
 	return nil
 }
 
-// role is the name of a role, or a word that stands for one.
+// role reads the name of a role, or a word that stands for a role.
 func (p *Parser) role() Role {
 	switch {
 	case p.Maybe("current_user"), p.Maybe("current_role"):

@@ -35,7 +35,8 @@ func NewSyntax[T any, S interface {
 	return Syntax{tag: keywords, words: strings.Fields(lower(keywords)), new: func() OwnStatement { return S(new(T)) }}
 }
 
-// syntax returns the syntax with the most keywords that the piece begins with; nil if it is for PostgreSQL's parser.
+// syntax finds the Syntax whose keywords begin the piece. If several match, it picks the one with the most keywords. It
+// returns nil if the piece is for PostgreSQL's parser.
 func (p piece) syntax() (found *Syntax) {
 	verb := lower(p.text(p.tokens[0]))
 	if verb == "release" && len(p.tokens) == 2 { // this releases a savepoint, whatever its name
@@ -52,8 +53,8 @@ func (p piece) syntax() (found *Syntax) {
 	return found
 }
 
-// afterName restricts a syntax to statements in which word follows the keywords and one name. In a grammar, it must
-// come before the unrestricted syntax with the same keywords.
+// afterName restricts a syntax to statements in which the given word follows the keywords and one name. In a grammar,
+// it must come before the unrestricted syntax with the same keywords.
 func (s Syntax) afterName(word string) Syntax {
 	s.mark = word
 	return s

@@ -23,14 +23,14 @@ type (
 
 	// CheckDef is CHECK (…), after a column or on its own.
 	CheckDef struct {
-		Name      string // of CONSTRAINT name; "" if there is none
+		Name      string // the name in CONSTRAINT name; "" if there is none
 		Condition *pg_query.Node
 		NotValid  bool
 	}
 	// CounterDef is the type serial, or GENERATED … AS IDENTITY.
 	CounterDef struct {
 		Identity string   // ALWAYS or BY DEFAULT; "" for serial
-		Options  []Option // of the sequence
+		Options  []Option // the options of the sequence
 	}
 )
 
@@ -57,7 +57,7 @@ func (s *DropTable) Parse(p *Parser) {
 
 const hintTableAs = "Use CREATE TABLE with a list of columns, and then INSERT … SELECT."
 
-// tableClauses are those of CREATE TABLE that are refused, by their first words.
+// tableClauses lists the clauses of CREATE TABLE that are refused, each identified by its first word.
 var tableClauses = []struct{ word, what, hint string }{
 	{"as", "CREATE TABLE AS", hintTableAs},
 	{"partition", "partitioning", "Use one table. To remove old rows, add WITH (retention = '30d')."},
@@ -168,7 +168,7 @@ func (p *Parser) identity(def *ColumnDef, c *pg_query.Constraint) {
 	}
 }
 
-// otherTable is for the forms of CREATE … TABLE that are left to PostgreSQL's parser.
+// otherTable handles the forms of CREATE … TABLE that are left to PostgreSQL's parser.
 func otherTable(src Source, n *pg_query.RangeVar) Statement {
 	if n.GetRelpersistence() == "u" {
 		return &Unsupported{Source: src, What: "CREATE UNLOGGED TABLE", Hint: "Leave out UNLOGGED. For a single copy, add WITH (replicas = 1)."}
@@ -191,7 +191,7 @@ func IsOperand(text string) bool {
 		}
 		end = t.end
 	}
-	next := 0 // the token after any name
+	next := 0 // the index of the token after the name, if there is a name
 	if !p.at(0, '(') {
 		for next = 1; p.at(next, '.'); {
 			next += 2

@@ -33,7 +33,7 @@ func (*ReassignOwned) Tag() string    { return "REASSIGN OWNED" }
 func (*DropOwned) Tag() string        { return "DROP OWNED" }
 func (u *Unsupported) Tag() string    { return u.What }
 
-// Tag says TABLE if the statement did.
+// Tag returns a tag with the word TABLE if the statement was written with that word.
 func (a *AlterStream) Tag() string {
 	if a.Table {
 		return "ALTER TABLE"

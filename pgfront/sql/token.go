@@ -5,7 +5,7 @@ import "strings"
 // token is one lexical element of a query. White space and comments are not tokens.
 type token struct {
 	kind       tokenKind
-	start, end int32 // bytes of the query
+	start, end int32 // the token's byte range in the query
 }
 
 type tokenKind uint8
@@ -14,7 +14,7 @@ const (
 	tokenEnd      tokenKind = iota // the end of the query
 	tokenWord                      // a keyword or a plain identifier
 	tokenQuoted                    // "identifier"
-	tokenString                    // '…' and all its kin: E'…', B'…', X'…', U&'…', $$…$$
+	tokenString                    // '…' and its variants: E'…', B'…', X'…', U&'…', $$…$$
 	tokenNumber                    // 1, 1.5e3, 0x1F
 	tokenParam                     // $1
 	tokenOperator                  // +, <=, ::
@@ -22,7 +22,7 @@ const (
 	tokenBroken                    // an unterminated quote or comment, up to the end of the query
 )
 
-// scanned is a query in tokens, the last of which is tokenEnd or tokenBroken.
+// scanned is a query that has been split into tokens. The last token is a tokenEnd or a tokenBroken.
 type scanned struct {
 	query   string
 	tokens  []token
@@ -33,12 +33,12 @@ type scanned struct {
 
 func (s *scanned) text(t token) string { return s.query[t.start:t.end] }
 
-// is tells whether t is the one character c.
+// is reports whether the token t consists of the single character c.
 func (s *scanned) is(t token, c byte) bool {
 	return t.kind == tokenPunct && s.query[t.start] == c
 }
 
-// isWord tells whether t is a plain word, given in lower case.
+// isWord reports whether t is the given word, without quotes. The word must be given in lower case.
 func (s *scanned) isWord(t token, word string) bool {
 	// The length check rules out non-ASCII letters that fold to ASCII ones, because those take more bytes.
 	return t.kind == tokenWord && int(t.end-t.start) == len(word) && strings.EqualFold(s.text(t), word)

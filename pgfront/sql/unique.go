@@ -13,7 +13,7 @@ type UniqueKey struct {
 	Primary    bool
 	Index      bool   // the key is a unique index, not a constraint
 	NullsEqual bool   // NULLS NOT DISTINCT
-	Name       string // of CONSTRAINT name; "" if there is none
+	Name       string // the name in CONSTRAINT name; "" if there is none
 	Location   int32
 }
 
@@ -21,7 +21,8 @@ func isUnique(c *pg_query.Constraint) bool {
 	return c.GetContype() == pg_query.ConstrType_CONSTR_UNIQUE || c.GetContype() == pg_query.ConstrType_CONSTR_PRIMARY
 }
 
-// uniqueKey reads a constraint. column is the one that it follows, or "".
+// uniqueKey reads a constraint. The parameter column names the column that the constraint follows, and is "" for a
+// table constraint.
 func (p *Parser) uniqueKey(c *pg_query.Constraint, column string) UniqueKey {
 	switch at := c.GetLocation(); {
 	case c.GetDeferrable():
@@ -42,7 +43,8 @@ func (p *Parser) uniqueKey(c *pg_query.Constraint, column string) UniqueKey {
 	return key
 }
 
-// indexedKey returns the key of CREATE UNIQUE INDEX, or nil. The name of an expression is "".
+// indexedKey returns the key of CREATE UNIQUE INDEX, or nil. In the key, an expression appears as a column with an
+// empty name.
 func indexedKey(n *pg_query.IndexStmt) *UniqueKey {
 	if !n.GetUnique() {
 		return nil

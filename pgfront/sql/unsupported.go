@@ -2,14 +2,14 @@ package sql
 
 import "strings"
 
-// unsupported names the statement by its own first words.
+// unsupported returns an Unsupported that names the statement by its first words.
 func (p piece) unsupported(src Source) *Unsupported {
 	what := p.command()
 	return &Unsupported{Source: src, What: what, Hint: hintFor(what)}
 }
 
-// command is the words of a statement that name what it does: UPDATE, CREATE
-// TABLE, DROP MATERIALIZED VIEW.
+// command returns the words of a statement that say what it does, such as UPDATE, CREATE TABLE or DROP MATERIALIZED
+// VIEW.
 func (p piece) command() string {
 	first := strings.ToUpper(p.text(p.tokens[0]))
 	switch first {

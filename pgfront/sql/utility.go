@@ -47,7 +47,7 @@ func modes(nodes []*pg_query.Node) TransactionModes {
 	return m
 }
 
-// setting reads SET, SHOW and RESET; it is nil for anything else.
+// setting reads SET, SHOW and RESET. It returns nil for any other statement.
 func (p piece) setting(src Source, node *pg_query.Node) Statement {
 	switch n := node.GetNode().(type) {
 	case *pg_query.Node_VariableShowStmt:
@@ -100,7 +100,7 @@ func values(nodes []*pg_query.Node) []string {
 func intervalText(cast *pg_query.TypeCast) string {
 	_, text := literal(cast.GetArg().GetAConst())
 	modifiers := cast.GetTypeName().GetTypmods()
-	if len(modifiers) != 1 { // with two, it has all fields and a precision
+	if len(modifiers) != 1 { // an interval with two modifiers has all fields, and a precision
 		return text
 	}
 	const anyPrecision, textFormat = 0xffff, 0
@@ -108,13 +108,13 @@ func intervalText(cast *pg_query.TypeCast) string {
 	codec := datum.NewCodec(datum.DefaultStyle(), nil)
 	interval, err := codec.ParseModified(datum.IntervalOID, typmod, textFormat, []byte(text))
 	if err != nil {
-		return text // SET reports it
+		return text // SET reports the invalid value
 	}
 	return codec.Text(datum.IntervalOID, interval)
 }
 
-// session reads what concerns prepared statements, cursors, channels and the
-// session as a whole; it is nil for anything else.
+// session reads the statements about prepared statements, cursors, channels and the session as a whole. It returns nil
+// for any other statement.
 func (p piece) session(src Source, node *pg_query.Node) Statement {
 	switch n := node.GetNode().(type) {
 	case *pg_query.Node_ExecuteStmt:
@@ -148,7 +148,8 @@ func (p piece) session(src Source, node *pg_query.Node) Statement {
 	return nil
 }
 
-// nameOrAll returns name and false, or "" and true if name is the value all, with which the tree represents ALL.
+// nameOrAll normally returns the name and false. The second argument is the value by which the tree represents ALL. If
+// the name equals that value, nameOrAll returns "" and true.
 func nameOrAll(name, all string) (string, bool) {
 	if name == all {
 		return "", true
@@ -226,7 +227,7 @@ func (p piece) channel(cut string) string {
 	return cut
 }
 
-// CreateExtension is CREATE EXTENSION of one that is built in. Any other is Unsupported.
+// CreateExtension is CREATE EXTENSION for a built-in extension. For any other extension, the statement is Unsupported.
 type CreateExtension struct {
 	Source
 	Name        string

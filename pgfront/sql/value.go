@@ -12,13 +12,13 @@ import (
 // classified once at parse time, so that running the statement need not inspect the tree.
 type Value struct {
 	Kind ValueKind
-	// Param is the n of ValueParam's $n.
+	// Param is the number n of a ValueParam, which is written $n.
 	Param int
-	// Text is a literal's value without quotes and escapes: of a ValueBool
-	// "true" or "false", of ValueInt and ValueNumeric the digits with the sign.
+	// Text is a literal's value without quotes and escapes. For a ValueBool it is "true" or "false". For a ValueInt or
+	// a ValueNumeric, it is the digits with the sign.
 	Text string
-	// Cast is the type in $1::bytea or '5'::int8 by its name in pg_type, for a
-	// parameter or literal; empty when there is none.
+	// Cast names the type to which a parameter or a literal is cast, as in $1::bytea or '5'::int8. The name is that of
+	// pg_type. Cast is empty if there is no cast.
 	Cast string
 	// Node is the expression; nil for ValueDefault.
 	Node *pg_query.Node
@@ -30,7 +30,7 @@ type Value struct {
 type ValueKind uint8
 
 const (
-	ValueExpr    ValueKind = iota // only Node says what it is
+	ValueExpr    ValueKind = iota // any other expression, which only the field Node describes
 	ValueDefault                  // DEFAULT
 	ValueParam                    // $n
 	ValueNull                     // NULL
@@ -112,7 +112,7 @@ func number(written string) (ValueKind, string) {
 	return ValueNumeric, text
 }
 
-// simpleType is the name of a type that has no modifier, dimension or schema.
+// simpleType returns the name of a type, if the type has no modifier, dimension or schema.
 func simpleType(t *pg_query.TypeName) (string, bool) {
 	names := t.GetNames()
 	if len(names) == 2 && names[0].GetString_().GetSval() == "pg_catalog" {

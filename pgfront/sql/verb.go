@@ -49,19 +49,19 @@ func (p *Parser) Maybe(words ...string) bool {
 	return true
 }
 
-// AtList reports whether a keyword and an opening bracket come next. It takes neither.
+// AtList reports whether a keyword and an opening bracket come next. It consumes neither of them.
 func (p *Parser) AtList(word string) bool {
 	return p.next+1 < len(p.tokens) && p.isWord(p.peek(), word) && p.is(p.tokens[p.next+1], '(')
 }
 
-// Expect demands a keyword.
+// Expect consumes the given keyword, or reports a syntax error if another token comes next.
 func (p *Parser) Expect(word string) {
 	if !p.Maybe(word) {
 		p.Unexpected()
 	}
 }
 
-// maybePunct takes a bracket, comma, dot or equals sign.
+// maybePunct consumes the given bracket, comma, dot or equals sign, if it comes next.
 func (p *Parser) maybePunct(c byte) bool {
 	t := p.peek()
 	if p.next == len(p.tokens) || int(t.end-t.start) != 1 || p.query[t.start] != c {
@@ -77,14 +77,14 @@ func (p *Parser) punct(c byte) {
 	}
 }
 
-// end demands that nothing is left.
+// end reports a syntax error if any token is left.
 func (p *Parser) end() {
 	if p.next < len(p.tokens) {
 		p.Unexpected()
 	}
 }
 
-// Name is [[database.]schema.]stream.
+// Name reads a name of the form [[database.]schema.]stream.
 func (p *Parser) Name() Name {
 	n := Name{Location: p.peek().start - p.base}
 	n.Name = p.Identifier()
@@ -98,7 +98,8 @@ func (p *Parser) Name() Name {
 	return n
 }
 
-// Identifier is a plain word in lower case, or what is in double quotes.
+// Identifier reads an identifier. It converts a plain word to lower case, and removes the double quotes from a quoted
+// one.
 func (p *Parser) Identifier() string {
 	t := p.peek()
 	text := p.text(t)
@@ -162,7 +163,7 @@ func (s *scanned) checkIdentifier(t token, name string) *pgerror.Error {
 	return nil
 }
 
-// NodeName is a node's name: an identifier, or a string for names such as 'n-1'.
+// NodeName reads a node's name, which is an identifier, or a string for names such as 'n-1'.
 func (p *Parser) NodeName() string {
 	if p.peek().kind == tokenString {
 		return p.Literal()
@@ -170,7 +171,7 @@ func (p *Parser) NodeName() string {
 	return p.Identifier()
 }
 
-// nodes is a list of nodes' names.
+// nodes reads a list of node names.
 func (p *Parser) nodes() []string {
 	names := []string{p.NodeName()}
 	for p.err == nil && p.maybePunct(',') {
@@ -202,10 +203,10 @@ func (p *Parser) Literal() string {
 	return constant.Text
 }
 
-// Options is (name = value, …).
+// Options reads a list of the form (name = value, …).
 func (p *Parser) Options() []Option { return p.options(false) }
 
-// options is like Options. If parameters is set, a value may be a parameter.
+// options is like Options. If its argument is true, a value may be a parameter such as $1.
 func (p *Parser) options(parameters bool) []Option {
 	var options []Option
 	seen := make(map[string]bool)
@@ -222,7 +223,7 @@ func (p *Parser) options(parameters bool) []Option {
 	return p.withoutStorage(options)
 }
 
-// OptionNames is (name, …).
+// OptionNames reads a list of the form (name, …).
 func (p *Parser) OptionNames() []Option {
 	var options []Option
 	p.punct('(')
@@ -314,8 +315,8 @@ func (p *Parser) Number() string {
 // Value reads a SQL expression, and classifies it if it is a literal or a parameter.
 func (p *Parser) Value() Value { return p.valueOf(p.Expression()) }
 
-// Expression reads a SQL expression. It stops at the end of the statement, or at a WHERE, a comma, WITH (…) or a word
-// in ends that is outside brackets.
+// Expression reads a SQL expression. It stops at the end of the statement. Outside brackets, it also stops at WHERE, a
+// comma, WITH (…) or one of the given words.
 func (p *Parser) Expression(ends ...string) *pg_query.Node {
 	first := p.next
 	for depth := 0; p.next < len(p.tokens); p.next++ {

@@ -18,13 +18,14 @@ import (
 type Clause struct {
 	name  string
 	typ   query.OID
-	value *sql.Value // nil if it was left out, which is the same as NULL
+	value *sql.Value // nil if the clause was omitted, which means the same as NULL
 }
 
-// NewClause returns a Clause. value is nil if the clause was omitted.
+// NewClause returns a Clause. The value is nil if the clause was omitted.
 func NewClause(name string, typ query.OID, value *sql.Value) Clause { return Clause{name, typ, value} }
 
-// PlanClauses plans a statement that runs with the values of its clauses, and returns rows with these fields.
+// PlanClauses plans a statement whose function runs with the values of the statement's clauses, and returns rows with
+// the given fields.
 func PlanClauses(
 	env query.Env, clauses []Clause, fields []query.Field, run func(context.Context, []query.Value) (*session.Result, error),
 ) (Plan, error) {
@@ -55,7 +56,8 @@ func PlanClauses(
 	return plan, err
 }
 
-// DurationOf converts the interval v of a clause to a duration. If v is NULL, it returns the argument otherwise.
+// DurationOf converts the interval v of a clause to a duration. If v is NULL, it returns the default in its last
+// argument.
 func DurationOf(name string, v query.Value, otherwise time.Duration) (time.Duration, error) {
 	if v.IsNull() {
 		return otherwise, nil

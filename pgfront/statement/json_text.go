@@ -41,7 +41,7 @@ type dataPlan interface {
 	GivesData() bool
 }
 
-// CheckJSONArgument checks a parameter that is given as text, and has a type with bytea.
+// CheckJSONArgument applies CheckJSONText to a parameter that is sent as text and whose type involves bytea.
 func CheckJSONArgument(plan Plan, codec *query.Codec, t query.OID, text []byte) error {
 	if t != datum.ByteaOID && datum.ElemType(t) != datum.ByteaOID || !bytes.Contains(text, []byte(`\\`)) {
 		return nil

@@ -15,8 +15,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// listAside returns the rows of walle.replicas for copies that are set aside on connected nodes. frozen marks the
-// copies whose rows replace those of a member's replica.
+// listAside returns the rows of walle.replicas for copies that are set aside on connected nodes. The result frozen
+// marks the copies whose rows replace those of a member's replica.
 func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value, frozen map[replicaKey]bool) {
 	var ids []replication.StreamID
 	for _, name := range l.names {
@@ -47,8 +47,8 @@ func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value
 	return rows, frozen
 }
 
-// asideRow describes a copy that is set aside. Such a copy never catches up, so its columns missing and lag are null.
-// That keeps it out of checks for lagging members.
+// asideRow describes a copy that is set aside. Such a copy never catches up, so its columns "missing" and "lag" are
+// null. That keeps it out of checks for lagging members.
 func asideRow(d state.Desc, node string, c engine.Copy) []query.Value {
 	state := "former"
 	switch {

@@ -23,12 +23,11 @@ type streamTable struct {
 type listing struct {
 	snapshot *state.Snapshot
 	streams  []state.Desc
-	names    []query.Value // the names that the query asks for; nil: all
+	names    []query.Value // the names that the query asks for; nil means all names
 	columns  []bool        // as in relation.ScanSpec
 }
 
-// needs reports whether the query looks at one of the columns from..to, so that other nodes must be
-// asked.
+// needs reports whether the query reads any column in the given range of indexes, so that other nodes must be asked.
 func (l listing) needs(from, to int) bool {
 	return l.columns == nil || slices.Contains(l.columns[from:to+1], true)
 }
@@ -96,7 +95,7 @@ type pagedRows struct {
 	err     error
 }
 
-// list lists at most limit streams, or all if that is 0.
+// list lists the streams, up to the given limit. A limit of 0 means all streams.
 func (p *pagedRows) list(ctx context.Context, first string, limit int64) error {
 	l := p.listing
 	p.rest = ""

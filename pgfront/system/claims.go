@@ -73,7 +73,7 @@ func (w *schema) reignsOf(ctx context.Context, streams []state.Desc) []status.Re
 	return searches
 }
 
-// lossesOf asks the nodes on which leases have expired for the reasons.
+// lossesOf finds out why leases have expired, by asking the nodes on which they expired.
 func (w *schema) lossesOf(ctx context.Context, d state.Desc, reigns []replication.Reign) map[replication.NodeID][]status.Loss {
 	losses := make(map[replication.NodeID][]status.Loss)
 	for _, r := range reigns {
@@ -112,7 +112,8 @@ func (h claimHistory) rows(snapshot *state.Snapshot, d state.Desc, showsAddresse
 	return rows
 }
 
-// lastEntry returns the stream's last entry at the end of a reign, or now; 0 if that is not known.
+// lastEntry returns the stream's last entry at the end of reign i, or the current last entry if that reign continues.
+// It returns 0 if the entry is not known.
 func (h claimHistory) lastEntry(i int) replication.EntryID {
 	switch {
 	case i > 0:
@@ -123,7 +124,8 @@ func (h claimHistory) lastEntry(i int) replication.EntryID {
 	return 0
 }
 
-// detail says why the lease of a reign has expired; "" if it has not, or the writer's node does not know.
+// detail says why the lease of a reign has expired. It returns "" if the lease has not expired, or if the writer's node
+// does not know the reason.
 func (h claimHistory) detail(i int) string {
 	r, next := h.reigns[i], replication.Term(math.MaxUint64)
 	if i > 0 {

@@ -17,7 +17,7 @@ var clustersDesc = relation.SystemDesc("clusters", firstOID+8,
 	text("name"), text("address"), column("reachable", datum.BoolOID), column("nodes", datum.TextArrayOID), bigint("sessions"),
 	column("asked_at", datum.TimestamptzOID), text("detail"))
 
-// listClusters shows the clusters that have a name, as this node knows them. It asks none of them.
+// listClusters shows the clusters that have a name, as this node knows them. It contacts none of those clusters.
 func (w *schema) listClusters(context.Context) ([][]query.Value, error) {
 	var rows [][]query.Value
 	snapshot := w.cluster.Catalog.Snapshot()

@@ -47,7 +47,8 @@ const (
 	consumerIndependent, consumerOptions                      = 46, 47
 )
 
-// consumerTable is walle.consumers. A query for some names, or for some streams, asks about no other consumers.
+// consumerTable is walle.consumers. If a query names consumers or streams, the other nodes are asked only about the
+// matching consumers.
 type consumerTable struct{ *schema }
 
 func (consumerTable) Desc() *relation.Desc { return consumersDesc }
@@ -85,7 +86,7 @@ func consumersFor(snapshot *state.Snapshot, keys []relation.IndexKey) (list []st
 	return slices.CompactFunc(list, func(a, b state.Desc) bool { return a.ID == b.ID })
 }
 
-// listConsumers lists consumers. One whose replicas do not answer in time is shown as unavailable.
+// listConsumers lists consumers. A consumer whose replicas do not answer in time is shown as unavailable.
 func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value, error) {
 	census := l.needs(consumerOldest, consumerOldest) || l.needs(consumerUnfinished, consumerNextDue)
 	positions := census || l.needs(consumerEntry, consumerLag) || l.needs(consumerState, consumerState) ||
@@ -132,8 +133,8 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 // timeoutPerConsumer is how much longer walle.consumers may take for each row.
 const timeoutPerConsumer = 2 * time.Millisecond
 
-// refreshStreams makes this node know all appends and trims of the streams that the listed consumers read. It returns
-// the streams for which that has failed.
+// refreshStreams brings this node up to date with all appends and trims of the streams that the listed consumers read.
+// It returns the streams for which that has failed.
 func (w *schema) refreshStreams(ctx context.Context, l listing) map[replication.StreamID]bool {
 	var ids []replication.StreamID
 	for _, d := range l.streams {
@@ -158,7 +159,7 @@ func (w *schema) refreshStreams(ctx context.Context, l listing) map[replication.
 	return stale
 }
 
-// consumerRow has what the catalog says of a consumer.
+// consumerRow returns a row with the information that the catalog has about a consumer.
 func (w *schema) consumerRow(snapshot *state.Snapshot, d state.Desc) []query.Value {
 	name, id, owner, start, former := datum.Null, datum.Null, datum.Null, datum.Null, datum.Null
 	if stream, ok := snapshot.StreamByID(d.Consumer.Stream); ok && w.session.Sees(&stream) {

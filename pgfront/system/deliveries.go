@@ -21,7 +21,7 @@ var deliveriesDesc = relation.SystemDesc("deliveries", firstOID+31,
 	column("since", datum.TimestamptzOID), column("due_at", datum.TimestamptzOID), text("error"),
 	bigint("timeouts"), column("suspect", datum.BoolOID), column("cancelled", datum.BoolOID))
 
-// deliveryTable is walle.deliveries: the entries that workers have received, and not finished.
+// deliveryTable is walle.deliveries: the entries that workers have received but not finished.
 type deliveryTable struct{ *schema }
 
 func (deliveryTable) Desc() *relation.Desc { return deliveriesDesc }
@@ -45,11 +45,11 @@ type deliveryRows struct {
 	snapshot  *state.Snapshot
 	consumers []state.Desc // the consumers that remain to be read
 	name      string       // the name of the current consumer
-	attempts  int          // its max_attempts
-	errors    bool         // the session may see its errors, which often quote entries
+	attempts  int          // the current consumer's max_attempts
+	errors    bool         // the session may see the consumer's errors, which often quote entries
 	items     []*queue.Item
 	recorded  queue.Time    // the time of the last record of the deliveries
-	kept      memory.Charge // the memory of items
+	kept      memory.Charge // the memory of r.items
 	row       []query.Value
 	err       error
 }
@@ -84,7 +84,7 @@ func (r *deliveryRows) Next(ctx context.Context) bool {
 
 func (r *deliveryRows) load(ctx context.Context, d state.Desc) error {
 	q, err := r.cluster.Dispatch.Inspect(ctx, d)
-	if engine.KindOf(err) == engine.KindNoStream { // it was dropped meanwhile
+	if engine.KindOf(err) == engine.KindNoStream { // the consumer was dropped in the meantime
 		return nil
 	}
 	if err != nil {

@@ -32,7 +32,7 @@ func (w *schema) listIndexes(ctx context.Context, l listing) (rows [][]query.Val
 	return rows, ctx.Err()
 }
 
-// progressOf returns the values for the column state and those after it.
+// progressOf returns the values for the column "state" and the columns after it.
 func progressOf(x relation.Index, report index.Report) []query.Value {
 	without := func(state, detail string) []query.Value {
 		return []query.Value{datum.String(state), datum.Null, datum.Null, datum.Null, datum.Null, datum.String(detail)}

@@ -55,7 +55,7 @@ func (w *schema) listMetrics(ctx context.Context) (rows [][]query.Value, err err
 
 func double(name string) relation.Column { return column(name, datum.Float8OID) }
 
-// latency is in milliseconds; null if nothing was measured.
+// latency converts a duration to milliseconds. It returns null if nothing was measured.
 func latency(d time.Duration) query.Value {
 	if d == 0 {
 		return datum.Null

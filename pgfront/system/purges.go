@@ -15,7 +15,7 @@ var purgesDesc = relation.SystemDesc("purges", firstOID+95,
 	text("node"), column("purged_up_to", datum.TimestamptzOID), bigint("interval_ms"), column("late", datum.BoolOID),
 	text("step"), bigint("bytes_left"), text("held_by"), text("next_step"))
 
-// listPurges lists the purges. It shows their steps and holds, which name streams, only to monitoring roles.
+// listPurges lists the purges. The steps and holds of a purge name streams, so only monitoring roles see them.
 func (w *schema) listPurges(ctx context.Context) (rows [][]query.Value, err error) {
 	watcher, err := w.session.Actor()
 	if err != nil {
@@ -27,7 +27,7 @@ func (w *schema) listPurges(ctx context.Context) (rows [][]query.Value, err erro
 	}
 	now := w.cluster.Engine.TimeOfDay(time.Now())
 	for _, n := range w.cluster.Purger.Survey(ctx, snapshot) {
-		upTo := datum.Micros(datum.NegInfinity) // min() would pass over a null
+		upTo := datum.Micros(datum.NegInfinity) // a null would not do, because min() ignores nulls
 		if !n.UpTo.IsZero() {
 			upTo = datum.Time(n.UpTo)
 		}

@@ -55,7 +55,7 @@ func (w *schema) listReplicas(ctx context.Context, l listing) ([][]query.Value, 
 	return append(rows, aside...), err
 }
 
-// memberStatuses asks the members of the listed streams, unless the query only wants to know which they are.
+// memberStatuses asks the members of the listed streams, unless the query only wants to know which nodes are members.
 func (w *schema) memberStatuses(ctx context.Context, l listing) ([]statusOf, error) {
 	if l.needs(2, 14) || l.needs(16, 16) {
 		return w.statuses(ctx, l.streams)
@@ -70,7 +70,7 @@ func (w *schema) memberStatuses(ctx context.Context, l listing) ([]statusOf, err
 	return list, nil
 }
 
-// standing returns the values of the columns from flush to damage.
+// standing returns the values of the columns from "flush" to "damage".
 func standing(r status.Replica, tail replication.EntryID) []query.Value {
 	damage := datum.Null
 	if r.Damage != "" {
@@ -103,8 +103,8 @@ type replicaKey struct {
 	stream replication.StreamID
 }
 
-// askByNode asks the nodes one question about each of their replicas, for many streams in a call. A node that does
-// not answer is left out.
+// askByNode asks each node one question about each of its replicas, and covers many streams in one call. A node that
+// does not answer is left out.
 func askByNode[T any](ctx context.Context, list []statusOf, ask func(context.Context, replication.NodeID, []replication.StreamID) ([]T, error)) map[replicaKey]T {
 	type question struct {
 		node replication.NodeID
@@ -140,8 +140,8 @@ func askByNode[T any](ctx context.Context, list []statusOf, ask func(context.Con
 	return known
 }
 
-// logTerm is the term of a replica's log; null while the replica begins a term. The term that it has promised is not
-// shown, because the claim may never win it.
+// logTerm returns the term of a replica's log, or null while the replica is beginning a term. The term that the replica
+// has promised is not shown, because the claim may never win that term.
 func logTerm(s replication.Status) query.Value {
 	if s.Last == 0 && s.Promised > 0 {
 		return datum.Null

@@ -67,8 +67,8 @@ func (t roleTable) list(ctx context.Context, l listing) (rows [][]query.Value, e
 	return rows, ctx.Err()
 }
 
-// visibleRoles returns the roles whose privileges watcher has, including its own. A member of pg_read_all_stats sees
-// all roles.
+// visibleRoles returns the roles whose privileges the watching role has, including that role itself. A member of
+// pg_read_all_stats sees all roles.
 func visibleRoles(snapshot *state.Snapshot, watcher *rights.Actor) (roles []*rights.Role) {
 	for _, r := range snapshot.Rights().Roles() {
 		predefined := r.OID < rights.FirstOID && r.OID != rights.Bootstrap && snapshot.Owned(r.OID) == 0

@@ -27,7 +27,7 @@ type Session interface {
 	Sees(*state.Desc) bool
 	// ShowsKey is false for a table whose key the client would misread.
 	ShowsKey(*state.Desc) bool
-	// AsksForLine reports whether the client reads the column standbys only to learn whether any claim is waiting.
+	// AsksForLine reports whether the client reads the column "standbys" only to learn whether any claim is waiting.
 	AsksForLine() bool
 	// MayConsume reports whether the session may receive the entries of a consumer.
 	MayConsume(*state.Desc) bool
@@ -46,7 +46,7 @@ type Session interface {
 	Settings() []settings.Shown
 	// Sessions lists the sessions of this node.
 	Sessions() []activity.Session
-	// ClusterSessions lists those of all nodes, and warns the client of each node that does not answer.
+	// ClusterSessions lists the sessions of all nodes, and warns the client of each node that does not answer.
 	ClusterSessions(context.Context) ([]activity.Session, error)
 	// Warn sends the client a warning.
 	Warn(*pgerror.Error)
@@ -238,7 +238,7 @@ func keyConstraintOf(d state.Desc) query.Value {
 	return datum.Null
 }
 
-// writersOf is the option writers.
+// writersOf returns the value of a stream's option "writers".
 func writersOf(d state.Desc) query.Value {
 	if d.Shared {
 		return datum.String("any")
@@ -268,7 +268,7 @@ func (w *schema) sequencerOf(ctx context.Context, snapshot *state.Snapshot, d st
 	return datum.String(cluster.NodeName(snapshot, writer.Node))
 }
 
-// regionsOf is where the replicas of a stream may be; null if that is everywhere.
+// regionsOf returns the regions in which the replicas of a stream may be, or null if they may be in any region.
 func regionsOf(d state.Desc) query.Value {
 	if len(d.Regions) == 0 {
 		return datum.Null

@@ -16,7 +16,7 @@ import (
 var servicesDesc = relation.SystemDesc("services", firstOID+12,
 	text("service"), bigint("streams"), bigint("led"), column("writers", datum.TextArrayOID))
 
-// listServices sums up the streams of each service that the session sees, and their writers.
+// listServices summarizes each service that the session sees: its streams and their writers.
 func (w *schema) listServices(ctx context.Context) ([][]query.Value, error) {
 	snapshot, err := w.session.ConfirmedCatalog(ctx)
 	if err != nil {

@@ -36,7 +36,8 @@ func (w *schema) listClusterSessions(ctx context.Context) ([][]query.Value, erro
 	return w.sessionRows(list)
 }
 
-// sessionRows shows as much of the sessions of other roles as PostgreSQL's pg_stat_activity does.
+// sessionRows returns the rows for some sessions. About the sessions of other roles, it reveals only as much as
+// PostgreSQL's pg_stat_activity does.
 func (w *schema) sessionRows(list []activity.Session) ([][]query.Value, error) {
 	watcher, err := w.session.Actor()
 	if err != nil {

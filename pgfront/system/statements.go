@@ -15,7 +15,8 @@ import (
 )
 
 var (
-	// statementColumns are those of PostgreSQL 15, and two more. Tools select them all, so those that do not apply are 0.
+	// statementColumns are the columns of pg_stat_statements in PostgreSQL 15, and two more. Tools select all of them,
+	// so the columns that do not apply to WALLE exist and show 0.
 	statementColumns = []relation.Column{
 		column("userid", datum.OIDOID), column("dbid", datum.OIDOID), column("toplevel", datum.BoolOID),
 		bigint("queryid"), text("query"),
@@ -86,8 +87,8 @@ type shownStatement struct {
 	watcher *rights.Actor
 }
 
-// isHidden reports whether the statement's text is hidden from the watcher, by PostgreSQL's rule. Unlike for
-// sessions, membership in the statement's role is not enough to see it.
+// isHidden reports whether the statement's text is hidden from the watcher, by PostgreSQL's rule. Unlike for sessions,
+// membership in the statement's role is not enough to see the text.
 func (s shownStatement) isHidden() bool {
 	return s.Role != s.watcher.Role.OID && !s.watcher.Has(rights.PgReadAllStats)
 }

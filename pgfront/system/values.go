@@ -25,7 +25,7 @@ func exactMilliseconds(d time.Duration) query.Value {
 	return datum.Float(float64(d) / float64(time.Millisecond))
 }
 
-// limit is a limit of a stream; null if there is none.
+// limit returns a limit of a stream as a value, or null if the stream has no such limit.
 func limit(n int64) query.Value {
 	if n == 0 {
 		return datum.Null

@@ -38,14 +38,14 @@ func (w *schema) addWorkers(ctx context.Context, l listing, d state.Desc, row []
 	}
 }
 
-// addBacklog fills in a consumer's counts of entries. If census is set, it also fills in those that require reading
-// the stream.
+// addBacklog fills in a consumer's counts of entries. If the parameter census is true, it also fills in the counts that
+// require reading the stream.
 func (w *schema) addBacklog(ctx context.Context, p state.Progress, row []query.Value, census bool) {
 	row[consumerInFlight], row[consumerDelayed], row[consumerParked] = number(p.InFlight), number(p.Delayed), number(p.Parked)
 	if !census || row[consumerStream].IsNull() { // the session does not see the stream
 		return
 	}
-	c, _ := w.cluster.Dispatch.Count(ctx, p) // what cannot be read counts as waiting
+	c, _ := w.cluster.Dispatch.Count(ctx, p) // entries that cannot be read count as waiting
 	row[consumerOldest] = instant(c.Since)
 	copy(row[consumerUnfinished:], []query.Value{number(c.Unfinished), number(c.Waiting), number(c.Scheduled), instant(c.NextDue)})
 }

@@ -34,7 +34,7 @@ func (w *schema) listWriters(ctx context.Context, l listing) ([][]query.Value, e
 	}); err != nil {
 		return nil, err
 	}
-	var listed []state.Desc // those that have a writer, and a list of reigns
+	var listed []state.Desc // the streams that have a writer and a list of reigns
 	for i, d := range l.streams {
 		if isLed[i] && !d.Shared && l.snapshot.ClusterVersion() >= state.Version14 && l.needs(writersSince, writersStandbyNodes) {
 			listed = append(listed, d)
@@ -67,7 +67,7 @@ func (w *schema) writerRow(ctx context.Context, l listing, d state.Desc, writer 
 	}
 	if l.needs(writersSince, writersSince) {
 		switch at, serves := w.cluster.Engine.Status.WriterSince(ctx, d.ID, writer); {
-		case serves && reign.Began != 0: // which a move leaves as it is
+		case serves && reign.Began != 0: // use the start of the reign, which does not change when the writer moves
 			row[writersSince] = timeOfWall(reign.Began)
 		case serves:
 			row[writersSince] = datum.Time(at)
@@ -82,7 +82,7 @@ func (w *schema) writerRow(ctx context.Context, l listing, d state.Desc, writer 
 	return row
 }
 
-// reignOf returns the reign of a writer; zero if it is not listed, or cannot be found out.
+// reignOf returns the reign of a writer. It returns the zero Reign if the reign is not listed, or cannot be determined.
 func reignOf(writer status.Writer, reigns []replication.Reign) replication.Reign {
 	for _, r := range reigns {
 		if r.FirstTerm <= writer.Term && writer.Term <= r.LastTerm {
@@ -92,7 +92,7 @@ func reignOf(writer status.Writer, reigns []replication.Reign) replication.Reign
 	return replication.Reign{}
 }
 
-// standbysOf returns the columns standbys and standby_nodes, or nulls if they are unknown. If the writer shares its
+// standbysOf returns the columns "standbys" and "standby_nodes", or nulls if they are unknown. If the writer shares its
 // session, its standbys do not queue for the claim, so an empty queue does not mean that there are none.
 func (w *schema) standbysOf(
 	ctx context.Context, snapshot *state.Snapshot, d state.Desc, writer status.Writer, sharesSession bool,

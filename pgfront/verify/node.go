@@ -15,8 +15,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// NodeDesc describes walle.verify_node, which shows faults on this node that walle.verify() of its streams may miss.
-// Like walle.backup_catalog, it exists for a command, and is not listed in the schema.
+// NodeDesc describes walle.verify_node, which shows faults on this node that calling walle.verify() for each stream may
+// miss. Like walle.backup_catalog, it exists for a command, and is not listed in the schema.
 var NodeDesc = &relation.Desc{
 	Schema: "walle", Name: "verify_node", Kind: relation.KindView, EntryID: -1, AppendedAt: -1,
 	Columns: []relation.Column{text("stream"), bigint("stream_id"), bigint("first_entry_id"), bigint("entry_id"),
@@ -35,7 +35,8 @@ func Node(ctx context.Context, c *catalog.Catalog, e *engine.Engine) (rows [][]q
 			name = "consumer " + name
 		}
 		faults, err := faultsOf(ctx, e, d)
-		if err != nil && engine.KindOf(err) != engine.KindNoStream { // it is just being created, moved or dropped
+		// KindNoStream means that the stream is just being created, moved or dropped.
+		if err != nil && engine.KindOf(err) != engine.KindNoStream {
 			return nil, failure.Ended(ctx, engine.Named(err, name))
 		}
 		for _, f := range faults {

@@ -71,12 +71,12 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 	})}, nil
 }
 
-// nextRun checks one more run. ok is false when there is none.
+// nextRun checks the next run of entries. ok is false if no run is left.
 type nextRun func(context.Context) (_ scrub.Run, ok bool, _ error)
 
-// runsBackwards yields the runs of the entries first..last in descending order. A check can only read forwards, and
-// the runs of a whole stream might not fit in memory. So it checks one piece of border entries at a time, and
-// reverses each piece.
+// runsBackwards yields the runs of the entries first..last in descending order. A check can only read forwards, and the
+// runs of a whole stream might not fit in memory. So runsBackwards checks one piece of the range at a time, and
+// reverses each piece. The parameter border is the number of entries in a piece.
 func runsBackwards(first, last, border replication.EntryID, start func(from, to replication.EntryID) (nextRun, error)) nextRun {
 	var piece []scrub.Run
 	return func(ctx context.Context) (run scrub.Run, ok bool, err error) {

@@ -12,7 +12,7 @@ type Body struct {
 	broken bool
 }
 
-// NewBody reads from body. The slices that its methods return are parts of body.
+// NewBody returns a Body that reads the given bytes. The slices that its methods return point into those bytes.
 func NewBody(body []byte) Body { return Body{rest: body} }
 
 // Valid reports whether every field was there, and nothing is left.

@@ -16,10 +16,10 @@ import (
 type Buffer struct {
 	buf   []byte
 	err   error
-	large idle.Buffer[[]byte] // keeps a large buf after Reset, for reuse
+	large idle.Buffer[[]byte] // keeps a large buffer after Reset, for reuse
 }
 
-// Send adds a message. One that cannot be encoded is left out, and Err says so.
+// Send adds a message. A message that cannot be encoded is left out, and Err then returns the error.
 func (b *Buffer) Send(m pgproto3.BackendMessage) {
 	buf, err := m.Encode(b.room())
 	if err != nil {
@@ -49,8 +49,7 @@ func (b *Buffer) Begin(kind byte) (buf []byte, mark int) {
 	return append(buf, kind, 0, 0, 0, 0), len(buf)
 }
 
-// End completes the message that Begin started. A message that is abandoned
-// between the two leaves no trace.
+// End completes the message that Begin started. A message that is abandoned between Begin and End leaves no trace.
 func (b *Buffer) End(buf []byte, mark int) {
 	binary.BigEndian.PutUint32(buf[mark+1:], uint32(len(buf)-mark-1))
 	b.buf = buf
@@ -59,13 +58,13 @@ func (b *Buffer) End(buf []byte, mark int) {
 // Raw adds bytes that are whole messages already.
 func (b *Buffer) Raw(messages []byte) { b.buf = append(b.room(), messages...) }
 
-// Len is how many bytes there are.
+// Len returns the number of bytes in the buffer.
 func (b *Buffer) Len() int { return len(b.buf) }
 
 // Bytes are the messages. They are valid until the buffer is used again.
 func (b *Buffer) Bytes() []byte { return b.buf }
 
-// Truncate drops what was added after the buffer had n bytes.
+// Truncate discards all but the first n bytes of the buffer.
 func (b *Buffer) Truncate(n int) { b.buf = b.buf[:n] }
 
 // room returns the buffer to append to.

@@ -1,6 +1,5 @@
-// Package wire frames the PostgreSQL protocol, version 3: it cuts what a client
-// sends into messages, and puts the server's messages into few writes. Package
-// pgproto3 knows most of their contents.
+// Package wire frames the PostgreSQL protocol, version 3: it cuts what a client sends into messages, and puts the
+// server's messages into few writes. Package pgproto3 encodes and decodes the contents of most messages.
 //
 // A length is checked before anything is allocated for it. Before the client is
 // authenticated, the limit is small. A message that is still arriving costs as much

@@ -18,13 +18,13 @@ const (
 	// sign that client and server disagree about where a message begins.
 	lengthMax = 1 << 30
 
-	// bufferSize is what is read at once; longer messages get memory of their own.
+	// bufferSize is the most that is read at once. Longer messages get memory of their own.
 	bufferSize = 64 << 10
 	// startupSize is the size of the small buffer, which is used before the login and while the client sends little.
 	startupSize = 5 + StartupMax
 	// ShortMax is the length of the longest message that Message returns directly. A longer one causes a LongError.
 	ShortMax = bufferSize - 5
-	// growth is how much memory a long message is given before it has arrived.
+	// growth is how much memory a long message is given before its bytes have arrived.
 	growth = 1 << 20
 )
 
@@ -43,8 +43,8 @@ type Reader struct {
 	src        io.Reader
 	buf        []byte // the input; buf[start:end] is not consumed yet
 	start, end int
-	max        int                 // bytes that a message may have
-	small      []byte              // the small buffer; it is buf unless the large one is in use
+	max        int                 // the maximum length of a message
+	small      []byte              // the small buffer; r.buf is this buffer unless the large one is in use
 	large      idle.Buffer[[]byte] // holds the large buffer while the small one is in use
 	long       idle.Buffer[[]byte] // holds the buffer for the body of a long message
 	calm       bool                // the last read would have fit in the small buffer
@@ -78,7 +78,7 @@ func (r *Reader) Continue(src io.Reader) { r.src, r.start, r.end = src, 0, 0 }
 // without waiting for an answer.
 func (r *Reader) Buffered() bool { return r.left == 0 && r.end > r.start }
 
-// BufferedOtherThan reports whether a message of another kind than these has begun to arrive.
+// BufferedOtherThan reports whether a message of a kind other than the given ones has begun to arrive.
 func (r *Reader) BufferedOtherThan(kinds string) bool {
 	for at := r.start; r.left == 0 && at < r.end; at += 1 + int(binary.BigEndian.Uint32(r.buf[at+1:])) {
 		if strings.IndexByte(kinds, r.buf[at]) < 0 {
@@ -97,7 +97,7 @@ func (r *Reader) Ready() bool {
 	return r.left == 0 && have >= 5 && have-1 >= int(binary.BigEndian.Uint32(r.buf[r.start+1:]))
 }
 
-// Peek returns what Message is going to return, if the message is Ready and has a valid length.
+// Peek returns the next message without consuming it, if Ready is true and the message has a valid length.
 func (r *Reader) Peek() (kind byte, body []byte, ok bool) {
 	if !r.Ready() {
 		return 0, nil, false
@@ -125,7 +125,7 @@ func (r *Reader) ExecuteFollows() bool {
 	return kind == 'E' && !rest.Broken()
 }
 
-// Offset returns how many bytes of the input lead up to the end of the current message.
+// Offset returns the number of input bytes up to the end of the current message.
 func (r *Reader) Offset() int64 { return r.offset }
 
 // Rest returns the input that was read ahead, without consuming it. It is valid until the next read.
@@ -141,9 +141,9 @@ func (r *Reader) Startup() ([]byte, error) {
 	return r.body(head, 4)
 }
 
-// Message returns a message's type and body. The body is valid until the next
-// call. An io.EOF means that the client is gone between two messages. After a
-// *LongError, which comes with the type, Long or Skip has to follow.
+// Message returns a message's type and body. The body is valid until the next call. An io.EOF means that the client is
+// gone between two messages. With a *LongError, Message still returns the type, and the caller must then call Long or
+// Skip.
 func (r *Reader) Message() (kind byte, body []byte, err error) {
 	r.loan.End()
 	head, err := r.peek(5)
@@ -158,9 +158,8 @@ func (r *Reader) Message() (kind byte, body []byte, err error) {
 // ErrFull is returned by Fill when the buffer has no room for more input.
 var ErrFull = errors.New("input buffer full")
 
-// Fill waits for input without consuming any, so that a session which is busy
-// notices when its client is gone. What Message returned last is not valid any
-// more.
+// Fill waits for input without consuming any, so that a session which is busy notices when its client is gone. Fill
+// invalidates the body that Message has returned last.
 func (r *Reader) Fill() error {
 	r.loan.End()
 	if r.start > 0 {
@@ -194,7 +193,7 @@ func (r *Reader) read() (int, error) {
 	return n, nil
 }
 
-// hasLong reports whether a long message has begun in the small buffer. Its session may have to wait for memory.
+// hasLong reports whether a long message has begun in the small buffer. The session may then have to wait for memory.
 func (r *Reader) hasLong() bool {
 	for at := r.start; len(r.buf) < bufferSize && r.left == 0 && at+5 <= r.end; {
 		length := binary.BigEndian.Uint32(r.buf[at+1:])
@@ -219,8 +218,8 @@ func (r *Reader) grow() bool {
 	return true
 }
 
-// body consumes a message, and returns its body. length is the message's length field, and head is the size of its
-// header.
+// body consumes a message, and returns its body. The first argument is the message's length field, and the second is
+// the size of the message's header.
 func (r *Reader) body(length []byte, head int) ([]byte, error) {
 	n := int64(int32(binary.BigEndian.Uint32(length))) - 4
 	switch {
@@ -243,7 +242,7 @@ func (r *Reader) body(length []byte, head int) ([]byte, error) {
 	return r.loan.Lend(frame[head:]), nil
 }
 
-// Skip passes over what is left of a long message, if there is anything.
+// Skip discards the unread rest of a long message, if there is any.
 func (r *Reader) Skip() error {
 	if r.left == 0 {
 		return nil
@@ -278,9 +277,9 @@ func (r *Reader) peek(n int) ([]byte, error) {
 	return r.buf[r.start : r.start+n], nil
 }
 
-// Long returns the body of a long message, which is valid until the next call. It reads
-// into memory that grows with what arrives. Before each growth it calls room with
-// the new size. If room returns an error, the caller must call Skip.
+// Long returns the body of a long message, which is valid until the next call. It reads into memory that grows as the
+// bytes arrive. Before each growth it calls the function room with the new size. If that function returns an error, the
+// caller must call Skip.
 func (r *Reader) Long(room func(bytes int) error) ([]byte, error) {
 	n := r.left
 	var body []byte

@@ -28,8 +28,8 @@ import (
 // Catalog is a login.Catalog in memory.
 type Catalog struct {
 	Clusters map[string]bool // whether each name means this cluster; set it before the first client
-	// Behind means that the node never catches up, and Blank that it has never read the catalog. Set them before the
-	// first client.
+	// Behind means that the node never catches up, and Blank means that it has never read the catalog. Set them before
+	// the first client.
 	Behind, Blank bool
 
 	number uint64
@@ -106,7 +106,7 @@ type noStreams struct{}
 func (noStreams) Find(string) (rights.Stream, bool) { return rights.Stream{}, false }
 func (noStreams) All() iter.Seq[rights.Stream]      { return slices.Values([]rights.Stream(nil)) }
 
-// Config returns the configuration of a node without certificates that takes 20 connections.
+// Config returns the configuration of a node that has no certificates and accepts 20 connections.
 func Config(catalog *Catalog) login.Config {
 	return login.Config{
 		Turns:   turn.NewScheduler(2, func() bool { return false }),
@@ -115,7 +115,8 @@ func Config(catalog *Catalog) login.Config {
 	}
 }
 
-// Serve calls session for each client that logs in at the address that it returns, until the test ends.
+// Serve listens on loopback until the test ends, and returns the address. It calls the function session for each client
+// that logs in.
 func Serve(t testing.TB, auth *login.Authenticator, session func(*login.Client)) (addr string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -142,7 +143,7 @@ func Serve(t testing.TB, auth *login.Authenticator, session func(*login.Client))
 	return l.Addr().String()
 }
 
-// Key is that of every session of Echo.
+// Key is the key of every session that Echo serves.
 var Key = login.SessionKey{PID: 7, Secret: 42}
 
 // Echo is a session that answers each simple query with its text as the command tag.

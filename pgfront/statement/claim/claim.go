@@ -52,7 +52,7 @@ func claimRow(c *session.Claim, statementAt time.Time, bound time.Duration) []qu
 const (
 	// unanimousWait is how long CLAIM and RENEW wait for the slowest member, if their lease needs all members.
 	unanimousWait = 500 * time.Millisecond
-	// noteWait is how long they then wait for the catalog.
+	// noteWait is how long CLAIM and RENEW then wait for the catalog.
 	noteWait = 2 * time.Second
 )
 
@@ -68,9 +68,9 @@ func claimResult(ctx context.Context, s *session.Session, stmt sql.Statement, c 
 // leaseBound returns the longest lease that a recovery of the stream is sure to wait out.
 //
 // A longer lease counts in full only if every member has granted it. Otherwise the lease has to be recorded in the
-// catalog, which slows down all later recoveries. A claim with a token records its lease at once, or its successor
-// would have to do so while a node is down. A claim of an independent stream waits for the catalog only if a member
-// has not granted the lease and the catalog is reachable.
+// catalog, which slows down all later recoveries. A claim with a token records its lease at once, because otherwise its
+// successor would have to record the lease while a node is down. A claim of an independent stream waits for the catalog
+// only if a member has not granted the lease and the catalog is reachable.
 func leaseBound(ctx context.Context, s *session.Session, c *session.Claim, desc state.Desc) time.Duration {
 	if c.Lease() <= desc.LeaseBound() {
 		return desc.LeaseBound()
@@ -94,7 +94,7 @@ func leaseBound(ctx context.Context, s *session.Session, c *session.Claim, desc 
 	case !unanimous:
 		return note(ctx)
 	case hasToken:
-		go note(context.Background()) // it ends after noteWait, or when the catalog closes
+		go note(context.Background()) // the goroutine ends after noteWait, or when the catalog closes
 	}
 	return desc.LeaseBound()
 }
@@ -147,7 +147,8 @@ func claimNamed(ctx context.Context, s *session.Session, stmt *sql.ClaimStream, 
 		return claimOnce(ctx, s, desc, mode, o, elected)
 	})
 	switch {
-	case engine.KindOf(err) == engine.KindNoStream && !sql.OfConsumer(stmt): // it was dropped, or renamed, meanwhile
+	// The stream was dropped or renamed in the meantime.
+	case engine.KindOf(err) == engine.KindNoStream && !sql.OfConsumer(stmt):
 		return nil, session.ErrNoRelation(stmt, stmt.Stream)
 	case err != nil:
 		return nil, failure.Ended(ctx, err)
@@ -176,7 +177,7 @@ func claimNamed(ctx context.Context, s *session.Session, stmt *sql.ClaimStream, 
 	return answer, nil
 }
 
-// claimOnce claims the stream that a name means now.
+// claimOnce claims the stream that currently has the name.
 func claimOnce(ctx context.Context, s *session.Session, desc state.Desc, mode engine.Mode, o claiming.Options, elected func()) (*engine.Claim, error) {
 	if err := s.Access().MayClaim(&desc); err != nil {
 		return nil, err

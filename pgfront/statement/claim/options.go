@@ -26,7 +26,8 @@ func Plan(s *session.Session, stmt *sql.ClaimStream, types []query.OID, r *sessi
 	return planClaimOptions(s, stmt, types, r, claimStream)
 }
 
-// planClaimOptions returns a plan that passes stmt to execute, with values in the place of its parameters.
+// planClaimOptions returns a plan that replaces the parameters of stmt with their values, and passes the result to the
+// function execute.
 func planClaimOptions(
 	s *session.Session, stmt *sql.ClaimStream, types []query.OID, r *session.Resolver,
 	execute func(context.Context, *session.Session, *sql.ClaimStream) (*session.Result, error),
@@ -67,7 +68,7 @@ func claimOptionType(opt sql.Option) query.OID {
 	return datum.TextOID
 }
 
-// bindClaim returns stmt with values in the place of its parameters. A null leaves its option out.
+// bindClaim returns stmt with values in the place of its parameters. An option whose value is null is left out.
 func bindClaim(stmt sql.ClaimStream, values []query.Value) *sql.ClaimStream {
 	var bound []sql.Option
 	for _, opt := range stmt.Options {
@@ -91,8 +92,8 @@ func bindClaim(stmt sql.ClaimStream, values []query.Value) *sql.ClaimStream {
 // maxWriter is the longest name of a writer, in bytes. Every replica keeps it in memory until the next claim.
 const maxWriter = 4 << 10
 
-// readClaimOptions parses the options of a CLAIM whose parameters are already bound. role is the role that runs the
-// statement.
+// readClaimOptions parses the options of a CLAIM whose parameters are already bound. The parameter role is the role
+// that runs the statement.
 func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (o claiming.Options, err error) {
 	o.Lease = desc.ClaimLease()
 	hasToken := false
@@ -144,7 +145,7 @@ func tokenOption(stmt sql.Statement, opt sql.Option) ([16]byte, error) {
 	return [16]byte(digest[:]), nil
 }
 
-// attemptOption parses the option attempt. Its error does not quote the value, which may be a misplaced token.
+// attemptOption parses the option "attempt". Its error does not quote the value, which may be a misplaced token.
 func attemptOption(stmt sql.Statement, opt sql.Option) (uint64, error) {
 	n, err := strconv.ParseInt(opt.Value, 10, 64)
 	if err != nil || n < 1 {

@@ -28,7 +28,7 @@ func PlanRenew(s *session.Session, stmt *sql.RenewStream, types []query.OID, r *
 	}
 	asClaim := &sql.ClaimStream{Source: stmt.Source, Stream: stmt.Stream, Options: stmt.Options}
 	renew := func(ctx context.Context, s *session.Session, bound *sql.ClaimStream) (*session.Result, error) {
-		if len(bound.Options) == 0 { // they were null
+		if len(bound.Options) == 0 { // all options had null values
 			return renewStream(ctx, s, stmt)
 		}
 		return renewByToken(ctx, s, bound)

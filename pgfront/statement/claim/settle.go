@@ -55,8 +55,8 @@ func PlanSettle(s *session.Session, stmt *SettleStreamStmt, types []query.OID, r
 	return plan, err
 }
 
-// settleWriter fences the sessions that append under a name. If this session has that name itself, it may go on
-// appending under it.
+// settleWriter fences the sessions that append under the given writer name. If this session uses that name itself, it
+// may go on appending under the name.
 func settleWriter(ctx context.Context, s *session.Session, stmt *SettleStreamStmt, name string) error {
 	if name == "" {
 		return pgerror.Newf(pgerrcode.InvalidParameterValue, "the name of a writer cannot be null or empty").

@@ -40,7 +40,9 @@ type claimWait struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 	reason  string // read it only after done is closed
-	plain   string // a kind of wait that no restart has caused, so a standby need not ask again
+	// The last kind of wait that was found not to be caused by a restart, so that a standby need not ask about it
+	// again.
+	plain string
 }
 
 // claimLook is how often a claimWait asks the replicas.
@@ -101,8 +103,8 @@ func (w *claimWait) run(ctx context.Context, quiet bool) {
 	}
 }
 
-// look asks the members what the claim is waiting for. kind names the cause, and stays the same as long as the cause
-// does. reason is a sentence with the details.
+// look asks the members what the claim is waiting for. The result kind names the cause, and stays the same as long as
+// the cause does. The result reason is a sentence with the details.
 func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 	view := w.session.Cluster()
 	if now, ok := view.Catalog.Snapshot().StreamByID(w.desc.ID); ok {

@@ -19,7 +19,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// These statements about consumers have expressions. Those without any are in package admin.
+// This file has the statements about consumers that contain expressions. The other statements about consumers are in
+// package admin.
 
 // PlanAck plans ACK CONSUMER. Before the plan runs, the rule notInBlock has appended any rows that the transaction
 // had buffered.
@@ -81,7 +82,7 @@ func planStart(s *session.Session, stmt sql.Statement, from sql.Start, types []q
 	}), nil
 }
 
-// planWithEntry plans a statement with an expression for an entry_id, which must not be below least.
+// planWithEntry plans a statement with an expression for an entry_id. The parameter least is the lowest value allowed.
 func planWithEntry(
 	s *session.Session, stmt sql.Statement, entry *sql.Value, types []query.OID, r *session.Resolver, least int64, run withEntry,
 ) (statement.Plan, error) {

@@ -130,7 +130,8 @@ func lateReceipts(s *session.Session, log state.Desc, receipts []dispatch.Receip
 	return late
 }
 
-// controlVerbs has the verbs of each form of sql.Control: with a list of entries, and without one.
+// controlVerbs has two verbs for each form of sql.Control: one for a statement with a list of entries, and one for a
+// statement without a list.
 var controlVerbs = map[string]struct{ some, all dispatch.Verb }{
 	"RETRY CONSUMER PARKED":  {dispatch.Unpark, dispatch.UnparkAll},
 	"RETRY CONSUMER DELAYED": {dispatch.Hasten, dispatch.HastenAll},
@@ -175,8 +176,8 @@ func PlanControl(s *session.Session, stmt *sql.Control, types []query.OID, r *se
 	})
 }
 
-// explainUnchanged returns a warning if a statement may have left entries unchanged, and otherwise nil. listed is how
-// many entries the statement named.
+// explainUnchanged returns a warning if a statement may have left entries unchanged, and otherwise nil. The parameter
+// listed is how many entries the statement named.
 func explainUnchanged(log state.Desc, verb dispatch.Verb, listed int, effect dispatch.Effect) *pgerror.Error {
 	fellShort := verb == dispatch.Hasten && len(effect.Changed) < listed || verb == dispatch.HastenAll && len(effect.Changed) == 0
 	switch {

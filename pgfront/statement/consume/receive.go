@@ -30,7 +30,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// batchMax is the most entries that one statement receives or names.
+// batchMax limits the number of entries that one statement receives or names.
 const batchMax = 10_000
 
 // findTarget finds the consumer of RECEIVE, or of a statement about its deliveries, if the session may read it.
@@ -49,7 +49,7 @@ func findTarget(ctx context.Context, s *session.Session, name string) (dispatch.
 type receiver struct {
 	session  *session.Session
 	consumer string
-	stream   *session.StreamRelation // as it was planned
+	stream   *session.StreamRelation // the stream as it was planned
 	columns  receivedColumns
 }
 
@@ -88,7 +88,7 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*session.Res
 	if err != nil {
 		return nil, err
 	}
-	if t.Log.Consumer.Stream != rc.stream.Planned().ID { // it was replaced since the statement was bound
+	if t.Log.Consumer.Stream != rc.stream.Planned().ID { // the consumer was replaced since the statement was bound
 		return nil, session.ErrResultChanged
 	}
 	if wait > 0 {
@@ -136,7 +136,7 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*session.Res
 }
 
 // hasLostColumn reports whether a column of the result was dropped while RECEIVE waited. The column would be null in
-// new entries, and the worker would process them with that wrong value.
+// new entries, and the worker would process those entries with that wrong value.
 func (rc *receiver) hasLostColumn() bool {
 	now, ok := rc.session.Cluster().Catalog.Snapshot().StreamByID(rc.stream.Planned().ID)
 	if !ok || now.Schema == rc.stream.Planned().Schema {
@@ -232,7 +232,7 @@ func (e *fittingEntries) Next(ctx context.Context) bool {
 	}
 	planned := e.receiver.stream.Planned()
 	if e.receiver.columns.all && rowcodec.HasMoreFields(planned.Schema, e.Entry().Data) {
-		// This node may have yet to hear of the column, or a recovery may have lost it.
+		// This node may not have heard of the column yet, or a recovery may have lost the column.
 		fresh, err := e.receiver.session.Cluster().Catalog.Refresh(ctx)
 		if err != nil {
 			e.Unread()
@@ -288,8 +288,8 @@ func (r *receivedRows) value(source int) query.Value {
 	return datum.Null
 }
 
-// Close returns the batch to the queue if the statement's columns were too old for one of its entries. That does not
-// count as a delivery attempt.
+// Close returns the batch to the queue if the statement's columns were too old for one of the batch's entries. That
+// does not count as a delivery attempt.
 func (r *receivedRows) Close() error {
 	if pgerror.HasCode(r.Err(), pgerrcode.SerializationFailure) {
 		r.batch.GiveBack()

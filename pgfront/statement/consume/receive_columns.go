@@ -25,7 +25,7 @@ type receivedColumns struct {
 
 const attemptSource, receiptSource, aloneSource = -1, -2, -3
 
-// receivedMax is the most columns of a result, as in PostgreSQL.
+// receivedMax limits the number of columns in a result, as in PostgreSQL.
 const receivedMax = 1664
 
 var deliveryColumns = map[string]struct {

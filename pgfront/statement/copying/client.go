@@ -14,7 +14,7 @@ type Client interface {
 
 	// BeginOut announces rows to the client.
 	BeginOut(rows Layout)
-	// NewData returns a buffer to which the caller appends data, and then passes to SendData. To avoid a copy, the
+	// NewData returns a buffer. The caller appends data to it, and passes the result to SendData. To avoid a copy, the
 	// buffer starts with earlier messages, which the caller must not change. Data that is never passed to SendData is
 	// discarded.
 	NewData() []byte
@@ -33,8 +33,8 @@ type Layout struct {
 
 // Receiver takes the data of a COPY … FROM STDIN. An error of any method ends Client.Receive.
 type Receiver interface {
-	// BeforeRead is called before each message is read. mayWait means that the message is not buffered yet, so the
-	// read may block.
+	// BeforeRead is called before each message is read. The parameter mayWait means that the message is not buffered
+	// yet, so the read may block.
 	BeforeRead(ctx context.Context, mayWait bool) error
 	// Data takes some data, which may end within a row. The bytes are valid only during the call.
 	Data(ctx context.Context, data []byte) error

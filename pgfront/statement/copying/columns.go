@@ -16,10 +16,10 @@ import (
 type columnsIn struct {
 	*copyIn
 	given  *insert.Columns
-	inputs []*datum.ColumnInput // for each field
+	inputs []*datum.ColumnInput // one for each field
 	values []query.Value
 	room   memory.Room
-	isText bool // the format is lines, and a line is the text form of a value
+	isText bool // the COPY has the format "lines", and each line is the text form of a value
 
 	waiting insert.UnnumberedRows
 	lines   []int64 // the input line numbers of the waiting rows

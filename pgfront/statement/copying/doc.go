@@ -1,5 +1,6 @@
-// Package copying plans and runs COPY. It owns the rows of a COPY FROM until they enter the transaction's session.Group, or a
-// session.Bulk appends them. Package copyformat reads and writes the formats, and package pgfront the messages.
+// Package copying plans and runs COPY. It owns the rows of a COPY FROM until they enter the transaction's
+// session.Group, or a session.Bulk appends them. Package copyformat reads and writes the formats, and package pgfront
+// reads and writes the messages.
 //
 //	plan.go, options.go            Plan
 //	client.go                      all that a COPY can do with the connection

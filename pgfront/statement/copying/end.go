@@ -18,7 +18,8 @@ import (
 )
 
 // A COPY appends nothing until all its input has arrived and passed its checks. Rows that fit the transaction's group
-// join it, like those of an INSERT. If the COPY is the first to add rows to an implicit transaction, it may have more:
+// join it, like those of an INSERT. If the COPY is the first to add rows to an implicit transaction, it may have more
+// rows than fit in a group:
 //
 //	spool.go   keeps them in a temporary file
 //	keys.go    looks for conflicts among them, and with the stream
@@ -58,7 +59,8 @@ func (in *copyIn) finish(ctx context.Context, err error) (int64, error) {
 	case s.Tx().Block(), session.IsNew(&in.plan.desc):
 		outcome.failed = s.Shared().CheckInserted(ctx, g, in.start)
 	case s.Batch().IsAtLastOfQuery() && !s.Tx().HasDraft():
-		// Append now: the commit would follow at once, but its error could not describe the COPY.
+		// Append the rows now. The commit would follow at once anyway, but an error of the commit could not describe
+		// the COPY.
 		s.Meter().CountGroup(g)
 		if outcome.failed = s.CloseGroup(ctx, in.plan.stmt); engine.KindOf(outcome.failed) == engine.KindUnknown {
 			outcome.unknown = rows

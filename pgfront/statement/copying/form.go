@@ -22,7 +22,7 @@ import (
 // copyFormLines is how many lines are compared with the names of the columns.
 const copyFormLines = 10
 
-// delimiter is a character that may separate columns, in words and as an option of COPY.
+// delimiter is a character that may separate columns. It is described both in words and as an option of COPY.
 type delimiter struct {
 	char         byte
 	name, option string
@@ -68,7 +68,7 @@ func (in *copyIn) hintForm(err error) error {
 }
 
 // warnForm warns if one of the first lines was accepted, but was probably meant differently, for example as a header.
-// fields is nil for a line that was read as the header.
+// The parameter fields is nil for a line that was read as the header.
 func (in *copyIn) warnForm(fields [][]byte) {
 	if in.plan.options.Format.Undelimited() != "" || in.place.Text == nil {
 		return
@@ -86,7 +86,8 @@ func (in *copyIn) warnForm(fields [][]byte) {
 	}
 }
 
-// namesColumns reports whether a row is the names of the columns, and their types will accept it.
+// namesColumns reports whether a row consists of the names of the columns, and the columns' types will accept those
+// names as values.
 func (in *copyIn) namesColumns(fields [][]byte) bool {
 	return slices.EqualFunc(fields, in.plan.given.Targets(), func(field []byte, t query.Target) bool {
 		return strings.EqualFold(string(field), t.Name) && (t.Type == datum.ByteaOID || datum.Category(t.Type) == 'S')
@@ -104,7 +105,8 @@ func (in *copyIn) warnHeaderOnly() {
 		"If the file has rows, it may be UTF-16. Convert it: iconv -f UTF-16LE -t UTF-8.")
 }
 
-// warnLineEnds tells the client of entries in the format lines that are probably several records, or none.
+// warnLineEnds warns the client if a COPY with the format "lines" has produced entries that probably hold several
+// records, or no record.
 func (in *copyIn) warnLineEnds(lines *copyformat.LinesReader) {
 	if lines.Return > 0 {
 		in.warn(fmt.Sprintf("line %d has a carriage return that ends no line, and stays in the entry", lines.Return),
@@ -120,8 +122,8 @@ func (in *copyIn) warn(message, hint string) {
 	in.session.Out().Notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: message, Hint: hint})
 }
 
-// noteMarker sends a notice if the input has a line \. in the format lines. The client may have meant it as the end
-// of the data, but it becomes an entry.
+// noteMarker sends a notice if a COPY with the format "lines" has an input line that consists of \. alone. The client
+// may have meant that line as the end of the data, but it becomes an entry.
 func (in *copyIn) noteMarker(line int64) {
 	if line > 0 {
 		in.session.Out().Notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf(`line %d is "\." and an entry, as all lines are`, line),

@@ -44,7 +44,7 @@ func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcom
 		s.Node().Turns().NoteLogUse(time.Now())
 		s.Life().Turns().Pause() // the group may have to wait for those in flight
 		if c.plan.mayConflict(c.bulk.Desc()) {
-			c.running.Wait() // or a refused group would leave a hole
+			c.running.Wait() // without this wait, a refused group would leave a hole
 		}
 		if c.hasFailed() {
 			break
@@ -61,7 +61,7 @@ func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcom
 	return c.outcome()
 }
 
-// expect counts a group as in flight until answer is called, or until the session stops waiting: see
+// expect counts a group as in flight until the returned function is called, or until the session stops waiting: see
 // session.UnlimitedWaits.
 func (c *copyGroups) expect(number, rows int) (answer func(rows int, err error)) {
 	c.running.Add(1)

@@ -92,19 +92,20 @@ type copyIn struct {
 	codec   *query.Codec
 	decoder copyformat.Decoder
 	reader  copyformat.Reader
-	group   *session.Group // the transaction's
+	group   *session.Group // the transaction's group
 	start   int            // how many rows the group had before the COPY
 	spool   *copySpool     // nil if the rows have to fit that group
 	rest    []byte         // the beginning of an incomplete row
 	ended   bool           // the end of the rows was seen; further data is ignored
 	steps   turn.Counter
 	place   copyformat.Place
-	columns []string                                         // the names of the input's columns
-	block   []byte                                           // preallocated memory for the next payloads
-	use     func(ctx context.Context, fields [][]byte) error // takes a row: in.row, if rows are appended
-	typed   *columnsIn                                       // nil unless the stream has columns
+	columns []string // the names of the input's columns
+	block   []byte   // preallocated memory for the next payloads
+	// Is called with each row; it is in.row if the rows are appended.
+	use   func(ctx context.Context, fields [][]byte) error
+	typed *columnsIn // nil unless the stream has columns
 
-	// See memory.go.
+	// The following fields track the COPY's memory: see memory.go.
 	loan         *memory.Loan // nil for a restore
 	kept         memory.Charge
 	largestInput int // the largest input parsed at once since the buffers were last freed
@@ -182,7 +183,7 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	buf := data
 	if len(in.rest) > 0 {
 		if len(in.rest)+len(data) > cap(in.rest) {
-			// Double the capacity; append would grow a long row by only a quarter.
+			// Double the capacity, because the built-in append would grow a long row by only a quarter.
 			in.rest = slices.Grow(in.rest, len(in.rest)+len(data))
 		}
 		in.rest = append(in.rest, data...)
@@ -217,7 +218,7 @@ func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	if len(buf) > copyformat.MaxRow {
 		return in.at(copyformat.ErrLongRow)
 	}
-	if len(in.rest) == 0 || len(buf) < whole { // else all of it stays where it is
+	if len(in.rest) == 0 || len(buf) < whole { // otherwise all of the buffered input stays where it is
 		in.rest = append(in.rest[:0], buf...)
 	}
 	return nil
@@ -311,7 +312,7 @@ func (in *copyIn) checkID(ctx context.Context, id int64) error {
 	return in.session.WrongID(ctx, in.group, id)
 }
 
-// payload decodes the field for the column data.
+// payload decodes the input field for the column "data".
 func (in *copyIn) payload(field []byte) ([]byte, error) {
 	if in.plan.options.Format.Code() == byte(datum.BinaryFormat) || bytes.IndexByte(field, '\\') < 0 {
 		return append(in.room(len(field)), field...), nil

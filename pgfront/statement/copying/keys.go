@@ -61,8 +61,8 @@ func (k copyKeys) check(ctx context.Context) error {
 }
 
 // takeVersions returns the explicit version of each row. In a stream with several versions per key, it also clears
-// those versions in the rows, so that each row asks for the next version. The dry run does not know the earlier
-// chunks, and would see a gap otherwise.
+// those versions in the rows, so that each row asks for the next version. Otherwise the dry run, which does not know
+// the earlier chunks, would see a gap.
 func takeVersions(schema *state.Schema, payloads [][]byte) []int64 {
 	given := make([]int64, len(payloads))
 	for i, data := range payloads {
@@ -96,7 +96,7 @@ func noteKeys(check *keycheck.Check, keys []state.KeyValue, row, version, stored
 	return nil
 }
 
-// explain returns the error that the sequencer would have for a conflict.
+// explain returns the error that the sequencer would return for a conflict.
 func (k copyKeys) explain(c *keycheck.Conflict) error {
 	data, err := k.spool.row(int(c.Row))
 	if err != nil {

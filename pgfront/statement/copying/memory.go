@@ -15,14 +15,15 @@ import (
 // long as it likes. So the COPY counts this memory before each read. If the node is short of memory, the COPY writes its
 // rows to the spool early and drops its buffers. It neither waits nor fails for that.
 //
-// What it cannot drop, such as the connection's buffer, adds up too when a thousand COPYs are open. So a COPY borrows
-// that much before it begins. The memory that is guaranteed for loans covers more than a hundred COPYs, however short
-// of memory the node is. Any further COPY waits for room, and fails if the node is or gets well beyond its limit.
+// A COPY cannot drop some of its memory, such as the connection's buffer, and that memory adds up when a thousand COPYs
+// are open. So a COPY borrows that memory before it begins. The memory that is guaranteed for loans covers more than a
+// hundred COPYs, however short of memory the node is. Any further COPY waits for room, and fails if the node is or gets
+// well beyond its limit.
 //
 // Rows that have no spool stay in the transaction's group, which Session.AddRow counts and may refuse.
 
-// copyUncounted is how much a COPY may keep in memory even on a node that is short of it, so that a small COPY never
-// needs a file.
+// copyUncounted is how much a COPY may keep in memory even on a node that is short of memory, so that a small COPY
+// never needs a file.
 const copyUncounted = 32 << 10
 
 // copyInputBytes is the loan of an open COPY: the buffers of its connection and its socket, and the beginning of a row.

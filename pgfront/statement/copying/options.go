@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// copyOptions are the options of COPY while they are read.
+// copyOptions holds the options of COPY while they are being parsed.
 type copyOptions struct{ copyformat.Options }
 
 // readCopyOptions reads WITH (…), whose defaults depend on the format.
@@ -62,7 +62,7 @@ func errNoParameter(opt sql.Option) error {
 	return &pgerror.Error{Code: pgerrcode.SyntaxError, Message: opt.Name + " requires a parameter"}
 }
 
-// read takes one option.
+// read parses one option.
 func (o *copyOptions) read(stmt *sql.Copy, opt sql.Option) (err error) {
 	switch opt.Name {
 	case "delimiter", "null", "quote", "escape", "encoding":
@@ -139,7 +139,7 @@ func (o *copyOptions) columnsFrom(stmt *sql.Copy, opt sql.Option, name string) (
 	return columns, err
 }
 
-// columnsOf reads a list of columns, which only csv has.
+// columnsOf reads an option with a list of columns. Only the format csv has such options.
 func (o *copyOptions) columnsOf(stmt *sql.Copy, opt sql.Option, name string) (map[string]bool, error) {
 	switch {
 	case opt.Kind != sql.OptionList:
@@ -154,7 +154,7 @@ func (o *copyOptions) columnsOf(stmt *sql.Copy, opt sql.Option, name string) (ma
 	return columns, nil
 }
 
-// csvByte reads an option that is one byte, and only of CSV.
+// csvByte reads an option whose value is a single byte, and that is valid only for the format csv.
 func (o *copyOptions) csvByte(opt sql.Option) (byte, error) {
 	if o.Format != copyformat.CSV {
 		return 0, &pgerror.Error{Code: pgerrcode.FeatureNotSupported, Message: fmt.Sprintf("COPY %s available only in CSV mode", opt.Name)}

@@ -17,7 +17,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// copyTo sends the rows of a query to the client, one message a row.
+// copyTo sends the rows of a query to the client, with one message for each row.
 func (p *Plan) copyTo(ctx context.Context, client Client) (int64, error) {
 	s := p.session
 	out := &copyOut{session: s, client: client, plan: p, fields: p.source.Columns(),
@@ -47,13 +47,13 @@ type copyOut struct {
 	session  *session.Session
 	client   Client
 	plan     *Plan
-	writer   copyformat.Writer // its options are those of all formats
+	writer   copyformat.Writer // its options are used for all formats
 	fields   []query.Field
 	encoder  encode.Rows
 	encoding *datum.Encoding // the encoding of lines; nil means UTF-8
 	head     string          // the binary header, sent with the first row, where drivers expect it
 	scratch  []byte
-	written  int64 // rows, in the format lines
+	written  int64 // the number of rows written, if the format is "lines"
 }
 
 // rows sends the rows of a result, and returns how many it has sent.
@@ -150,7 +150,7 @@ func (c *copyOut) end() {
 	c.client.EndOut()
 }
 
-// rawLine sends a row in the format lines. It fails for a value that COPY FROM would not read back unchanged.
+// rawLine sends a row in the format "lines". It fails for a value that COPY FROM would not read back unchanged.
 func (c *copyOut) rawLine(ctx context.Context, row []query.Value) (err error) {
 	c.written++
 	field, value := c.fields[c.plan.data], row[c.plan.data]
@@ -169,7 +169,7 @@ func (c *copyOut) rawLine(ctx context.Context, row []query.Value) (err error) {
 	return nil
 }
 
-// rowName is how errors name a row.
+// rowName returns the name by which errors refer to a row.
 func (c *copyOut) rowName(row []query.Value) string {
 	if c.plan.id >= 0 {
 		return fmt.Sprintf("entry %d", row[c.plan.id].Int())

@@ -31,14 +31,15 @@ type Plan struct {
 
 	desc  state.Desc
 	given *insert.Columns // the columns of COPY FROM
-	// The indexes of entry_id and data in an input row, or in a row written as lines; -1 if absent.
+	// These fields are the indexes of the columns entry_id and data in an input row, or in a row that is written in the
+	// format "lines". An index is -1 if the column is absent.
 	id, data int
 	width    int
 
 	source *statement.Select // the query of COPY TO
 
 	restore  *state.CreateRequest // the stream that COPY walle.restore makes; otherwise nil
-	access   *rights.AccessDump   // its owner and grants; nil: those of a new stream
+	access   *rights.AccessDump   // the restored stream's owner and grants; if nil, it gets those of a new stream
 	archived bool                 // its entries go to the archive
 
 	inheritance state.Inheritance // the inheritance of the restored stream
@@ -73,7 +74,7 @@ func NewPlan(s *session.Session, stmt *sql.Copy, _ []query.OID, r *session.Resol
 	return p, planCopyTo(s, p, r)
 }
 
-// planCopyFrom checks the columns, and the options that name some.
+// planCopyFrom checks the columns of COPY FROM, and the options that name columns.
 func planCopyFrom(s *session.Session, p *Plan, r *session.Resolver) (err error) {
 	if p.stmt.Where != nil {
 		return pgerror.Unsupported("COPY … WHERE")
@@ -144,8 +145,8 @@ func (p *Plan) checkForced(option string, named map[string]bool, copied []string
 	return nil
 }
 
-// checkStreamColumns reports unknown columns with COPY's error message. The SELECT that COPY TO is rewritten into
-// would word it differently.
+// checkStreamColumns reports unknown columns with COPY's error message. The SELECT that COPY TO is rewritten into would
+// word the error differently.
 func (p *Plan) checkStreamColumns(r *session.Resolver) error {
 	stmt := p.stmt
 	if _, err := p.session.StreamName(stmt, stmt.Stream); err != nil {
@@ -165,7 +166,7 @@ func (p *Plan) checkStreamColumns(r *session.Resolver) error {
 	return nil
 }
 
-// tableTree is SELECT columns FROM s; all of them where there is no list.
+// tableTree returns the tree of SELECT columns FROM s. Without a list of columns, it selects all of them.
 func tableTree(stmt *sql.Copy, columns []sql.Column) *pg_query.SelectStmt {
 	var targets []*pg_query.Node
 	for _, c := range columns {
@@ -213,7 +214,7 @@ func (p *Plan) tableColumns() (columns []sql.Column) {
 	return columns
 }
 
-// rawLinesColumn finds the column that COPY … TO writes in the format lines. That is the query's only column, or the
+// rawLinesColumn finds the column that COPY … TO writes in the format "lines". That is the query's only column, or the
 // stream's only column apart from the system columns. It also records the index of entry_id, for error messages.
 func (p *Plan) rawLinesColumn() error {
 	p.id, p.data = -1, 0

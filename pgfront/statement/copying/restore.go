@@ -35,12 +35,13 @@ import (
 // walle.backup(). It is atomic: when the statement ends, either the whole stream exists or none of it.
 //
 // It takes the options of CREATE STREAM, and three more in JSON: access (a rights.AccessDump), columns (a
-// catalog.Schema) and inheritance (a catalog.Inheritance). With archived true, the entries go to the cluster's
-// archive instead of the replicas. In that case, a later row with term 0 marks the entries up to it as abandoned.
+// catalog.Schema) and inheritance (a catalog.Inheritance). If the option archived is true, the entries go to the
+// cluster's archive instead of the replicas. In that case, a later row with term 0 marks the entries up to it as
+// abandoned.
 
 const hintRestore = "The command walle restore uses this statement."
 
-// IsRestore tells whether COPY … FROM makes a stream or roles.
+// IsRestore reports whether a COPY … FROM restores a stream or roles.
 func IsRestore(stmt *sql.Copy) bool {
 	return stmt.From && stmt.Stream.Schema == session.SchemaWalle &&
 		(stmt.Stream.Name == "restore" || stmt.Stream.Name == restoreRolesName)
@@ -170,8 +171,8 @@ func (p *Plan) fitLabels(ctx context.Context, req *state.CreateRequest) error {
 	return nil
 }
 
-// restoredAccess returns the owner and grants that the statement names, as far as their roles exist; nil if it names
-// none.
+// restoredAccess returns the owner and the grants that the statement names, limited to the roles that exist. It returns
+// nil if the statement names neither.
 func (p *Plan) restoredAccess() (*rights.Access, error) {
 	s := p.session
 	if p.access == nil {
@@ -179,7 +180,8 @@ func (p *Plan) restoredAccess() (*rights.Access, error) {
 	}
 	self := s.Access().RoleName(s.Access().Role())
 	byOther := func(i rights.ItemDump) bool { return i.Grantor != self }
-	if p.access.Owner != self || slices.ContainsFunc(p.access.ACL, byOther) { // an owner could make its own grants anyway
+	// An owner could make its own grants anyway, but any other owner or grantor needs a superuser.
+	if p.access.Owner != self || slices.ContainsFunc(p.access.ACL, byOther) {
 		if err := s.Access().MustBeSuper(p.stmt); err != nil {
 			return nil, err
 		}
@@ -192,7 +194,8 @@ func (p *Plan) restoredAccess() (*rights.Access, error) {
 	return &access, nil
 }
 
-// receiveBinary passes the rows that the client sends to use. name and columns are for errors.
+// receiveBinary calls the function use for each row that the client sends. The name and the columns appear in error
+// messages.
 func (p *Plan) receiveBinary(ctx context.Context, client Client, name string, columns []string,
 	use func(in *copyIn, fields [][]byte) error) error {
 	s := p.session
@@ -209,17 +212,17 @@ type restoreIn struct {
 	engine  *engine.Engine
 	restore *catalog.Restore
 	rows    *rowcodec.Verifier
-	limit   uint64           // the greatest entry id and term
+	limit   uint64           // the greatest value that an entry id or a term may have
 	log     *restore.Import  // nil before the first row
 	term    replication.Term // claims of the restored stream get higher terms than this
 	last    replication.Position
 	entries int64
 
 	archive *archive.Service // nil if the entries go to the log
-	objects *archive.Import  // nil before the first row, and without archive
+	objects *archive.Import  // nil before the first row, and also if r.archive is nil
 	keys    *keys.Index
 	schema  *state.Schema
-	index   keys.Import // nil whenever objects is, and if the stream has no key
+	index   keys.Import // nil whenever r.objects is nil, and also if the stream has no key
 }
 
 // row takes a row of walle.backup().
@@ -267,7 +270,7 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error 
 	return r.objects.Add(&e)
 }
 
-// skipLost skips an abandoned range of entries. end is its last entry.
+// skipLost skips an abandoned range of entries. The parameter end is the last entry of the range.
 func (r *restoreIn) skipLost(ctx context.Context, end replication.Entry) error {
 	r.last = end.Position()
 	r.log.SkipLost(end)
@@ -311,11 +314,11 @@ func (r *restoreIn) close() {
 	}
 }
 
-// restorableIndexes returns those indexes of a backup that the restored stream can have, and warns of the others. The
-// entries matter more than an index, so none fails a restore.
+// restorableIndexes returns those indexes of a backup that the restored stream can have, and warns about the other
+// indexes. The entries matter more than an index, so an index never makes a restore fail.
 func restorableIndexes(ctx context.Context, s *session.Session, schema *state.Schema, saved state.Indexes) (list state.Indexes) {
 	for parts := range saved.Grouped() {
-		if !parts.Fit(schema) { // the columns as of the time to which the stream is restored
+		if !parts.Fit(schema) { // the schema has the columns as of the time to which the stream is restored
 			continue
 		}
 		if err := s.Cluster().Indexes.Check(ctx, schema, parts); err != nil {

@@ -30,7 +30,7 @@ const hintCopyLess = "Or copy fewer rows at a time, or use walle load: compresse
 func checkRoom(ctx context.Context, s *session.Session, d *state.Desc, spool *copySpool) error {
 	records := 1 + len(d.Indexes) + len(d.Schema.FurtherKeys())
 	if _, keyed := d.Schema.KeyIndex(); keyed {
-		records += 2 // for its values, and for their ranges
+		records += 2 // the stream's key has one record for its values, and one for their ranges
 	}
 	need := int64(spool.bytes) + int64(spool.rows)*int64(records*storedOverhead)
 	if excess, exceeds := s.Cluster().Quotas.WouldExceed(ctx, d.ID, need); exceeds {
@@ -45,9 +45,9 @@ func checkRoom(ctx context.Context, s *session.Session, d *state.Desc, spool *co
 // slowMemberTimeout is how long a COPY waits for a member whose answer decides whether it may begin.
 const slowMemberTimeout = 5 * time.Second
 
-// checkDisks returns an error unless a majority of the stream's members confirm that they have room for need bytes. A
-// member that does not answer does not count. It would probably store nothing, so the COPY would stop halfway as soon
-// as another member's disk filled up.
+// checkDisks returns an error unless a majority of the stream's members confirm that they have room for the given
+// number of bytes. A member that does not answer does not count. It would probably store nothing, so the COPY would
+// stop halfway as soon as another member's disk filled up.
 func checkDisks(ctx context.Context, e *engine.Engine, d *state.Desc, need int64) error {
 	err := judgeDisks(d, e.Status.Spaces(ctx, d.Config.Nodes()), need)
 	if engine.KindOf(err) != engine.KindNoQuorum {
@@ -58,8 +58,8 @@ func checkDisks(ctx context.Context, e *engine.Engine, d *state.Desc, need int64
 	return judgeDisks(d, e.Status.AwaitSpaces(ctx, d.Config.Nodes()), need)
 }
 
-// judgeDisks decides checkDisks from the members' answers. The error has KindNoQuorum if the missing answers could
-// change the result.
+// judgeDisks computes the result of checkDisks from the members' answers. The error has KindNoQuorum if the missing
+// answers could change the result.
 func judgeDisks(d *state.Desc, spaces []status.NodeSpace, need int64) error {
 	majority := func(counts func(status.NodeSpace) bool) bool {
 		return d.Config.Majority(func(n replication.NodeID) bool {

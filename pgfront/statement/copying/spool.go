@@ -15,8 +15,8 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// A COPY spools its rows, and later appends them, in chunks of at most so many bytes or rows. A larger row is a chunk by
-// itself.
+// A COPY spools its rows in chunks, and later appends them in the same chunks. These constants limit the bytes and the
+// rows of a chunk. A row that exceeds the limit of bytes is a chunk by itself.
 const (
 	copyChunkBytes = 512 << 10
 	copyChunkRows  = 8192
@@ -29,11 +29,11 @@ type copySpool struct {
 	buffer idle.Buffer[[]byte]
 
 	// A background goroutine writes the last part while the session parses the next one. Until await returns, that
-	// goroutine owns file, buffer, failed and the extent of its part.
+	// goroutine owns the fields file, buffer and failed, and the extent of the part that it writes.
 	writing sync.WaitGroup
-	failed  error // of a write
+	failed  error // the error of a write
 
-	rows, bytes  int // of all chunks
+	rows, bytes  int // the totals of all chunks
 	largestChunk int
 }
 
@@ -133,7 +133,7 @@ func (sp *copySpool) read(c copyChunk) ([][]byte, error) {
 	return payloads, nil
 }
 
-// row returns one entry. The first has the number 0.
+// row returns the entry with the number n, counted from 0.
 func (sp *copySpool) row(n int) ([]byte, error) {
 	chunks := sp.chunks
 	for ; n >= chunks[0].rows; chunks = chunks[1:] {

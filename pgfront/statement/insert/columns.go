@@ -27,15 +27,15 @@ type Columns struct {
 	layout  *rowcodec.Layout
 	targets []query.Target
 	places  []int // each target's index in the layout; notDeclared for a system column
-	id      int   // the index of entry_id in targets; -1 if it is not given, or the stream is shared
+	id      int   // the index of entry_id in g.targets; -1 if entry_id is not given, or if the stream is shared
 	version int   // the place of the version in the layout; -1 if the stream has none
 
 	session   *session.Session
 	oidPlaces []int // the places of the columns whose values can refer to relations
 
-	defaults []query.Value // for each column of the layout
+	defaults []query.Value // the default of each column of the layout
 	row      []query.Value // scratch space of the same size
-	named    rowformat.Set // the fields of the targets, once fields has computed them
+	named    rowformat.Set // the fields of the targets, once the method fields has computed them
 
 	generatedColumns
 }
@@ -43,8 +43,8 @@ type Columns struct {
 // notDeclared is the place of entry_id, term and appended_at.
 const notDeclared = -2
 
-// NewColumns resolves a statement's column list. An empty list means all declared columns except the version, or data
-// for a stream of bytes.
+// NewColumns resolves a statement's column list. An empty list means all declared columns except the version, or the
+// column "data" for a stream of bytes.
 func NewColumns(s *session.Session, desc state.Desc, stmt sql.Statement, list []sql.Column) (_ *Columns, err error) {
 	if err := checkPublishedVersion(s, desc, stmt); err != nil {
 		return nil, err
@@ -85,10 +85,11 @@ func NewColumns(s *session.Session, desc state.Desc, stmt sql.Statement, list []
 // Targets returns the columns.
 func (g *Columns) Targets() []query.Target { return g.targets }
 
-// ID returns the index of entry_id among them, or -1.
+// ID returns the index of entry_id among the columns, or -1.
 func (g *Columns) ID() int { return g.id }
 
-// IndexOfData returns the index of the stream's first declared column, or of data; -1 if that is not given.
+// IndexOfData returns the index of the stream's first declared column, or of the column "data" in a stream of bytes. It
+// returns -1 if the statement does not give that column.
 func (g *Columns) IndexOfData() int { return slices.Index(g.places, 0) }
 
 // HasVersion reports whether the version is among the columns.
@@ -138,7 +139,8 @@ func (g *Columns) add(place int) *query.Target {
 // keep drops all but the first n columns, for a statement that has no list and fewer values.
 func (g *Columns) keep(n int) { g.targets, g.places = g.targets[:n], g.places[:n] }
 
-// Encode returns the data of an entry with the given values. isDefault marks those that were DEFAULT; it may be nil.
+// Encode returns the data of an entry with the given values. isDefault marks the values that were DEFAULT, and may be
+// nil.
 func (g *Columns) Encode(ctx context.Context, codec *query.Codec, values []query.Value, isDefault []bool) ([]byte, error) {
 	copy(g.row, g.defaults)
 	defer clear(g.row) // a prepared statement must not keep the values
@@ -153,7 +155,7 @@ func (g *Columns) Encode(ctx context.Context, codec *query.Codec, values []query
 	}
 	if g.version >= 0 {
 		if version := g.row[g.version]; version.IsNull() {
-			g.row[g.version] = datum.Int(0) // the sequencer assigns it
+			g.row[g.version] = datum.Int(0) // the sequencer assigns the version
 		} else if version.Int() < 1 {
 			return nil, errVersionNotPositive(g.desc.Name, version.Int())
 		} else if version.Int() > 1 && g.desc.Schema.IsUnique() {
@@ -186,7 +188,8 @@ func (g *Columns) encodeRow(codec *query.Codec) ([]byte, error) {
 	if size <= wire.ShortMax || g.desc.Schema == nil {
 		return g.layout.Encode(g.row)
 	}
-	entry, err := codec.Build(2*int64(size), func() (query.Value, error) { // the fields, and the entry made of them
+	// The size is doubled to cover both the fields and the entry that is made of them.
+	entry, err := codec.Build(2*int64(size), func() (query.Value, error) {
 		data, err := g.layout.Encode(g.row)
 		return datum.Bytes(data), err
 	})

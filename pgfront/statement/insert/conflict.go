@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// conflictTarget is the columns that ON CONFLICT names, directly or by a constraint.
+// conflictTarget lists the columns that ON CONFLICT names, either directly or through a constraint.
 type conflictTarget []string
 
 // is reports whether the target has exactly these columns, in any order.

@@ -92,7 +92,7 @@ func (p *Plan) evaluationOrder() []int {
 	return order
 }
 
-// putOffDrawOfQuery postpones the draws for a query's rows. flush draws the numbers for the rows so far.
+// putOffDrawOfQuery postpones the draws for a query's rows. The callback flush draws the numbers for the rows so far.
 func (p *Plan) putOffDrawOfQuery(flush func() error) {
 	p.session.Counters().PutOff(&p.desc, flush)
 	isValues := p.stmt.Query == nil || p.stmt.Query.ValuesLists != nil
@@ -101,7 +101,8 @@ func (p *Plan) putOffDrawOfQuery(flush func() error) {
 	}
 }
 
-// drawsOnePerRow reports whether each row takes a number from the counter, and the statement moves no counter otherwise.
+// drawsOnePerRow reports whether each row takes a number from the counter, and the statement moves no counter in any
+// other way.
 func (p *Plan) drawsOnePerRow() bool {
 	return !p.rowCalls.Moves && !p.returningCalls.Moves &&
 		p.given.generates(p.given.counter, p.defaultsOf(0)) && p.numberedRows() == len(p.stmt.Rows)
@@ -116,7 +117,8 @@ func (p *Plan) checkReturnedCalls(rows int) error {
 	return nil
 }
 
-// rewindCounter makes currval() and lastval() return the number of a row, for its RETURNING.
+// rewindCounter makes currval() and lastval() return the counter number of the given row, so that the row's RETURNING
+// sees that number.
 func (p *Plan) rewindCounter(row []query.Value) (restore func()) {
 	return p.session.Counters().Rewind(&p.desc, row[reading.DataColumn+p.given.counter].Int())
 }

@@ -26,11 +26,12 @@ type lookahead struct {
 	plan  *Plan
 	count int
 
-	last      sql.Statement // the last one that was counted
+	last      sql.Statement // the last statement that was counted
 	lastCount int
 }
 
-// lookAhead counts the numbers of the statements behind an INSERT of VALUES that is about to draw.
+// lookAhead is called when an INSERT of VALUES is about to draw. It counts the numbers that the statements behind that
+// INSERT will need.
 func (p *Plan) lookAhead() (count int, until int64) {
 	l := lookahead{plan: p}
 	until = p.session.Protocol().VisitFollowing(p.stmt, l.addStatement)
@@ -63,7 +64,7 @@ func (l *lookahead) addStatement(stmt sql.Statement) bool {
 // numberedRows is Plan.numberedRows for a statement that has no plan yet.
 func (l *lookahead) numberedRows(insert *sql.Insert) (count int) {
 	g := l.plan.given
-	i := g.counter // among the values of a row
+	i := g.counter // the counter's index among the values of a row
 	if len(insert.Columns) > 0 {
 		i = slices.IndexFunc(insert.Columns, func(c sql.Column) bool { return g.layout.Index(c.Name) == g.counter })
 	} else if 0 <= g.version && g.version < g.counter {

@@ -15,7 +15,7 @@ func (p *Plan) expressions(value int) (list []*pg_query.Node) {
 	if p.stmt.Query == nil {
 		return list
 	}
-	for _, row := range p.stmt.Query.GetValuesLists() { // as after WITH
+	for _, row := range p.stmt.Query.GetValuesLists() { // the VALUES list may run as a query, as it does after WITH
 		list = append(list, row.GetList().GetItems()[value])
 	}
 	if list != nil {

@@ -16,13 +16,14 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// A column is generated if it has a counter or a computed default. A draw from a counter is a round trip to the sequencer,
-// so a statement draws for many rows at once. It draws no more numbers than it needs, or each statement would leave a gap.
+// A column is generated if it has a counter or a computed default. A draw from a counter is a round trip to the
+// sequencer, so a statement draws for many rows at once. It draws no more numbers than it needs, because otherwise each
+// statement would leave a gap.
 
 // generatedColumns is the part of Columns that handles generated columns and CHECK constraints.
 type generatedColumns struct {
-	rules     *rowrule.Rules // nil unless the schema HasRules
-	generated []int          // their places in the layout
+	rules     *rowrule.Rules // nil unless Schema.HasRules is true
+	generated []int          // the places of the generated columns in the layout
 	counter   int            // the place of the counter; -1 if there is none
 	next      int64          // the next unused number of those that the statement has drawn
 }
@@ -142,7 +143,7 @@ type UnnumberedRows struct {
 	bytes int64
 }
 
-// Add keeps a copy of a row, and reports whether it is time to draw.
+// Add keeps a copy of a row, and reports whether enough rows have gathered to draw their numbers.
 func (u *UnnumberedRows) Add(row []query.Value) (full bool) {
 	const maxRows, maxBytes = 4096, 512 << 10
 	u.rows = append(u.rows, datum.CloneRow(row))

@@ -23,8 +23,8 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Plan is the plan of an INSERT. Its rows come from the field direct if all values are plain parameters, from values
-// for any other VALUES list, and from query for INSERT … SELECT.
+// Plan is the plan of an INSERT. If all values are plain parameters, the rows come from p.direct. For any other VALUES
+// list they come from p.values, and for INSERT … SELECT they come from p.query.
 type Plan struct {
 	session *session.Session
 	stmt    *sql.Insert
@@ -34,20 +34,21 @@ type Plan struct {
 	kept    keptClaim
 	bare    bool // see isBare
 
-	direct    []int           // if every value is a parameter of its column's type: the indices of these parameters
-	verbatim  bool            // direct is $1, $2 … in order, and no column has a type modifier
-	values    *query.Exprs    // otherwise, all values of VALUES, row by row
-	defaults  []bool          // which values are DEFAULT; nil if none is. For query, one list applies to every row
-	query     *query.Prepared // of INSERT … SELECT
+	direct   []int        // if every value is a parameter of its column's type: the indices of these parameters
+	verbatim bool         // p.direct is $1, $2 … in order, and no column has a type modifier
+	values   *query.Exprs // if p.direct is nil, all values of VALUES, row by row
+	// Which values are DEFAULT; nil if none is. For INSERT … SELECT, one list applies to every row.
+	defaults  []bool
+	query     *query.Prepared // the query of INSERT … SELECT
 	returning *query.Exprs
 	decoder   *rowcodec.Decoder // for RETURNING
 	stamped   bool              // RETURNING has the term or appended_at
-	dated     bool              // RETURNING has appended_at, of a stream that is not shared
+	dated     bool              // RETURNING has appended_at, and the stream is not shared
 	// needsDate means that RETURNING names appended_at explicitly. JDBC sends * to get generated keys, and in a
 	// transaction block * returns null for appended_at.
 	needsDate bool
-	// mixes means that one RETURNING expression needs both a value that the append assigns, and a subquery or session
-	// state.
+	// mixes means that one RETURNING expression combines a value that the append assigns with a subquery or with
+	// session state.
 	mixes    bool
 	wholeRow bool // RETURNING has * or the relation's name, so a new column changes its result
 
@@ -62,7 +63,7 @@ type Plan struct {
 
 	reads    bool                // some part of the statement reads a stream
 	tables   []relation.Relation // the relations that any part of the statement reads
-	snapshot relation.Snapshot   // the snapshot of the latest run; nil unless reads is set
+	snapshot relation.Snapshot   // the snapshot of the latest run; nil unless p.reads is set
 }
 
 func (p *Plan) Params() []query.OID { return p.types }
@@ -201,7 +202,8 @@ func (p *Plan) checkWidth(row []sql.Value) error {
 	return nil
 }
 
-// findDirect notes if every value is a parameter that needs no conversion: then there is nothing to evaluate.
+// findDirect checks whether every value is a parameter that needs no conversion. In that case there is nothing to
+// evaluate.
 func (p *Plan) findDirect() {
 	verbatim := true
 	for _, row := range p.stmt.Rows {
@@ -217,7 +219,8 @@ func (p *Plan) findDirect() {
 	p.verbatim = verbatim
 }
 
-// MayRun returns an error unless the session may append to the stream, and read what the rows are made of.
+// MayRun returns an error unless the session may append to the stream, and may read the relations from which the rows
+// are computed.
 func (p *Plan) MayRun() error {
 	err := p.session.Access().MayRun(&p.desc, rights.Insert, &p.granted)
 	if err == nil && p.query != nil {
@@ -239,7 +242,7 @@ func (p *Plan) Run(ctx context.Context, args []query.Value) (*session.Result, er
 		if err := s.ConfirmRowTypes(ctx, &p.desc, p.rowTypes); err != nil {
 			return nil, err
 		}
-	} else if p.wholeRow && s.Tx().Group().Empty() { // once for a transaction
+	} else if p.wholeRow && s.Tx().Group().Empty() { // this is needed only once for each transaction
 		if err := s.Protocol().CheckUnpinned(); err != nil {
 			return nil, err
 		}
@@ -267,7 +270,7 @@ func (p *Plan) Run(ctx context.Context, args []query.Value) (*session.Result, er
 	if err := s.Tx().CheckCopies(); err != nil {
 		return nil, err
 	}
-	s.Counters().NoteAppend(&p.desc) // only now, since the rows may call lastval()
+	s.Counters().NoteAppend(&p.desc) // note the append only now, because the rows may call lastval()
 	if p.desc.Shared {
 		return in.sharedResult(ctx, args)
 	}
@@ -279,7 +282,7 @@ func (p *Plan) JudgeRefusal(err error) error {
 	return p.session.NewResolver(nil).JudgeRefusal(&p.desc, err)
 }
 
-// insertInto adds all rows of the statement to a group, or none.
+// insertInto adds the statement's rows to a group. It adds either all of them or none.
 func (p *Plan) insertInto(ctx context.Context, g *session.Group, args []query.Value) (*insertion, error) {
 	if err := p.given.StillMeant(p.session); err != nil {
 		return nil, err
@@ -369,7 +372,7 @@ func (in *insertion) addValues(ctx context.Context, args []query.Value) error {
 	return err
 }
 
-// defaultsOf marks the values of the statement's row n that are DEFAULT. It is nil if no row has one.
+// defaultsOf returns which values of the statement's row n are DEFAULT. It returns nil if no row has a DEFAULT.
 func (p *Plan) defaultsOf(n int) []bool {
 	if p.defaults == nil || p.query != nil {
 		return p.defaults
@@ -468,7 +471,7 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 }
 
 // place checks that the next row can get the entry_id that it asks for. With ON CONFLICT DO NOTHING, a row that is
-// already in the stream is skipped, and taken is true.
+// already in the stream is skipped, and the result taken is true.
 func (in *insertion) place(ctx context.Context, id int64, data []byte, defaults []bool) (taken bool, err error) {
 	g, p := in.group, in.plan
 	if id >= int64(g.Next()) {

@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// repetitionCheck implements the setting strict, by which a client declares that it retries appends automatically. It
+// repetitionCheck implements the setting "strict", by which a client declares that it retries appends automatically. It
 // refuses a row if ON CONFLICT could not recognize a retry of it, because the client would then store the row twice.
 type repetitionCheck struct {
 	plan     *Plan
@@ -21,7 +21,7 @@ type repetitionCheck struct {
 
 	needsIdentity bool // only an entry_id or a version can make ON CONFLICT skip a row
 	changes       bool // ON CONFLICT compares a value that differs in each attempt, such as now()
-	mayBeRenamed  bool // checkName has not yet ruled out that another stream has had the name
+	mayBeRenamed  bool // checkName has not yet ruled out that the name used to belong to another stream
 }
 
 func newRepetitionCheck(p *Plan) repetitionCheck {
@@ -63,7 +63,7 @@ func (c *repetitionCheck) spoilsArbiters(differs func(place int) bool) bool {
 	return !slices.ContainsFunc(c.arbiters, func(places []int) bool { return !slices.ContainsFunc(places, differs) })
 }
 
-// generatesKey reports whether defaults keep ON CONFLICT from recognizing a row that is sent again.
+// generatesKey reports whether column defaults would prevent ON CONFLICT from recognizing a row that is sent again.
 func (c *repetitionCheck) generatesKey(isDefault []bool) bool {
 	given := c.plan.given
 	if c.arbiters == nil {
@@ -72,12 +72,12 @@ func (c *repetitionCheck) generatesKey(isDefault []bool) bool {
 	return c.spoilsArbiters(func(place int) bool { return given.generates(place, isDefault) })
 }
 
-// changingFunctions give another value in each attempt of a statement.
+// changingFunctions lists the functions that return a different value in each attempt of a statement.
 var changingFunctions = []string{
 	"now", "transaction_timestamp", "statement_timestamp", "clock_timestamp", "random", "gen_random_uuid", "uuid_generate_v4",
 }
 
-// differsEachTime reports whether an expression is the time or a random value.
+// differsEachTime reports whether an expression returns the current time or a random value.
 func differsEachTime(n *pg_query.Node) bool {
 	n = withoutCasts(n)
 	if name := n.GetFuncCall().GetFuncname(); name != nil {
@@ -87,7 +87,7 @@ func differsEachTime(n *pg_query.Node) bool {
 	return op >= pg_query.SQLValueFunctionOp_SVFOP_CURRENT_DATE && op <= pg_query.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N
 }
 
-// renameWindow is for how long after a RENAME clients may still be repeating earlier appends.
+// renameWindow is how long after a RENAME clients may still be retrying earlier appends.
 const renameWindow = 10 * time.Minute
 
 // checkName finds out whether the first attempt of a retry may have gone to another stream with this name.

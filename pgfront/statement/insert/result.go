@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// This file plans and makes what an INSERT tells its client: the command tag, and the rows of RETURNING.
+// This file plans and builds the result of an INSERT, which is the command tag and the rows of RETURNING.
 
 func (p *Plan) planReturning(planner *query.Planner) (err error) {
 	rel := *p.session.DescribeStream(p.desc)
@@ -43,7 +43,8 @@ func (p *Plan) planReturning(planner *query.Planner) (err error) {
 			})
 		}
 		column := target.GetResTarget().GetVal().GetColumnRef()
-		dated, isStar := shows("appended_at", "", rel.Name), column != nil && columnName(column) == "" // or the whole row
+		// A reference to the whole row shows appended_at too.
+		dated, isStar := shows("appended_at", "", rel.Name), column != nil && columnName(column) == ""
 		p.dated, p.needsDate = p.dated || dated, p.needsDate || (dated && !isStar)
 		p.stamped = p.stamped || dated || shows("term")
 	}
@@ -63,7 +64,8 @@ func (p *Plan) assignedColumns() []int {
 	return columns
 }
 
-// columnName returns the last name of a reference to a column; "" for *, or if there is no reference.
+// columnName returns the last part of the name in a column reference. It returns "" for *, and if there is no
+// reference.
 func columnName(column *pg_query.ColumnRef) string {
 	fields := column.GetFields()
 	if len(fields) == 0 {
@@ -72,7 +74,7 @@ func columnName(column *pg_query.ColumnRef) string {
 	return fields[len(fields)-1].GetString_().GetSval()
 }
 
-// refersTo reports whether a tree has a reference to a column whose name matches.
+// refersTo reports whether a tree refers to a column for whose name the given function returns true.
 func refersTo(m protoreflect.Message, matches func(name string) bool) (found bool) {
 	if column, ok := m.Interface().(*pg_query.ColumnRef); ok {
 		return matches(columnName(column))
@@ -130,7 +132,7 @@ func (p *Plan) RowOf(e session.EntryRow, data []byte) ([]query.Value, error) {
 	return e.With(data, p.decoder, reading.DataColumn+len(p.given.layout.Columns()))
 }
 
-// evaluator is the method of RETURNING that evaluates all its targets, or only the early ones.
+// evaluator is a method that evaluates the targets of RETURNING, either all of them or only the early ones.
 type evaluator func(ctx context.Context, args, row []query.Value) ([]query.Value, error)
 
 // evalReturning evaluates RETURNING while the INSERT runs. e holds the system columns of the first row.

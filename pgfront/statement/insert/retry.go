@@ -12,8 +12,8 @@ import (
 )
 
 // repeats checks that a row whose entry_id already exists has the same data as that entry. If so, the client has sent
-// the row before, and it is skipped. If not, the entry is another writer's, and the client's earlier attempt was
-// lost.
+// the row before, and the row is skipped. If not, the entry comes from another writer, and the client's earlier attempt
+// was lost.
 func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data []byte, given rowformat.Set) error {
 	g, s := in.group, in.plan.session
 	if id < g.First() && id < in.trimmedTo {
@@ -37,8 +37,7 @@ func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data [
 		Hint:   "The row is not in the stream. Give it the next entry_id, or none, to append it."}
 }
 
-// trimmedTo returns the lowest entry that a stream keeps, if err says that a
-// lower one was asked for.
+// trimmedTo returns the lowest entry that a stream keeps, if err says that a read has asked for a lower entry.
 func trimmedTo(err error) (first replication.EntryID, ok bool) {
 	failed, ok := errors.AsType[*engine.Error](err)
 	if !ok || failed.Kind != engine.KindTrimmed {
@@ -47,7 +46,8 @@ func trimmedTo(err error) (first replication.EntryID, ok bool) {
 	return failed.First, true
 }
 
-// errNotCompared is the error for rows that may differ from the entries that were appended with their entry_id.
+// errNotCompared is the error for rows that may differ from the entries that were appended earlier under the same
+// entry_ids.
 func errNotCompared(stream string, first replication.EntryID) error {
 	return pgerror.Newf(pgerror.Unverifiable, "ON CONFLICT cannot compare a row with a trimmed entry of stream \"%s\"", stream).
 		WithDetail("The lowest entry kept is %d.", first).WithHint(session.HintNotCompared).

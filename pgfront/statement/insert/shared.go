@@ -31,7 +31,8 @@ type sharedInsert struct {
 // planSharedReturning finds out what RETURNING needs of the sequencer.
 func (p *Plan) planSharedReturning(rel *relation.Desc) {
 	isVersion := func(name string) bool { return p.given.version >= 0 && p.given.layout.Index(name) == p.given.version }
-	isEntry := func(name string) bool { return p.given.layout.Index(name) < 0 } // or the whole row
+	// This is also true for a reference to the whole row.
+	isEntry := func(name string) bool { return p.given.layout.Index(name) < 0 }
 	if rel.IsListedAsTable() {
 		isEntry = func(name string) bool { return slices.Contains(session.IDColumns[:reading.DataColumn], name) }
 	}
@@ -50,7 +51,7 @@ func (p *Plan) planSharedReturning(rel *relation.Desc) {
 
 func (p *Plan) OnlyIDs() []int { return p.ids }
 
-// These make the plan a session.SharedInsert, together with BufferedResult.
+// The following methods implement session.SharedInsert, together with BufferedResult.
 
 func (p *Plan) ConflictAction() (sequencer.OnConflict, bool) { return p.onConflict, p.hasTarget }
 func (p *Plan) GivenFields(row int) rowformat.Set            { return p.given.fields(p.defaultsOf(row)) }
@@ -116,7 +117,8 @@ func (in *insertion) sharedResult(ctx context.Context, args []query.Value) (*ses
 	return p.BufferedResult(ctx, args, g.RowsFrom(in.start))
 }
 
-// deferReturning evaluates those targets of RETURNING that cannot wait for the append, and leaves the others to the reply.
+// deferReturning evaluates those targets of RETURNING that cannot wait for the append, and leaves the other targets to
+// the reply.
 func (in *insertion) deferReturning(ctx context.Context, args []query.Value) (_ *session.Result, err error) {
 	p := in.plan
 	var early [][]query.Value
@@ -146,7 +148,7 @@ func (p *Plan) BufferedResult(ctx context.Context, args []query.Value, payloads 
 	return session.RowResult(session.InsertTag, rows...), err
 }
 
-// errAssigned is the error for a value of entry_id, term or appended_at.
+// errAssigned is the error for a statement that gives a value to entry_id, term or appended_at.
 func errAssigned(column string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.GeneratedAlways, "cannot insert into column \"%s\"", column).
 		WithDetail("The sequencer of a shared stream sets its value.").

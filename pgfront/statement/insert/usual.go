@@ -16,7 +16,8 @@ type keptClaim struct {
 	desc  *state.Desc // the claim's Desc at that time, whose name matched the plan's
 }
 
-// current returns the claim if session.Claims.ForAppend would do so without further work; otherwise nil.
+// current returns the kept claim if session.Claims.ForAppend would return it without further work. Otherwise it returns
+// nil.
 func (k keptClaim) current() *session.Claim {
 	c := k.claim
 	if c == nil || c.Desc() != k.desc || !c.IsCurrent() {
@@ -31,7 +32,7 @@ func (p *Plan) isBare() bool {
 		p.returning == nil && !p.stmt.OnConflictDoNothing
 }
 
-// addBare adds the row of a bare statement to the group, which is open.
+// addBare adds the row of a statement for which isBare is true. The group must already be open.
 func (p *Plan) addBare(data query.Value) (*session.Result, error) {
 	s := p.session
 	if err := s.AddRow(s.Tx().Group(), data.Bytes()); err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// givenVersions is what an INSERT says of the versions that its rows must get.
+// givenVersions describes the versions that an INSERT requires for its rows.
 //
 // ORMs send null for a field that the program has not set, so a null that the client has sent means DEFAULT. But a
 // null that SQL has computed is a mistake. For example, max(version) + 1 is null for a new key, so two competing
 // writers would both append without a version check.
 type givenVersions struct {
-	index int // among the values of a row; -1 if the statement has no version
+	index int // the version's index among the values of a row; -1 if the statement gives no version
 	// computed says for each row of VALUES whether SQL computes its version. For a query, one element stands for all rows.
 	// It is nil if no version is checked.
 	computed []bool
@@ -54,7 +54,8 @@ func (v *givenVersions) checkRow(desc *state.Desc, n int, row []query.Value) err
 		WithHint("For a key that may be new, use coalesce(max(version), 0) + 1. To take any version, leave the column out.")
 }
 
-// isComputed is false for DEFAULT, a literal, a parameter and an array of those, with or without casts.
+// isComputed reports whether SQL computes the value of an expression. It is false for DEFAULT, a literal, a parameter
+// and an array of those, with or without casts.
 func isComputed(n *pg_query.Node) bool {
 	n = withoutCasts(n)
 	if array := n.GetAArrayExpr(); array != nil {

@@ -26,7 +26,7 @@ func draftMutants() []mutant {
 		{name: "a draft forgets its counters", dir: folded, file: "tables_changed.go", rests: atomic, test: scripts,
 			old: "= t.Counted, ", new: "= d.Counted, "},
 		{name: "a draft's rules need no validation", dir: "commit", file: "commit.go", rests: atomic, test: scripts,
-			old: "if wanted.IsEmpty() {", new: "if true {"},
+			old: "!wanted.IsEmpty() {", new: "false {"},
 		{name: "a draft is committed before its rows are tried", dir: "pgfront/session", file: "draft_commit.go", rests: atomic, test: scripts,
 			old: "s.shared.try(ctx, trial).verdict(ctx)", new: "sequencer.Result{}, error(nil)"},
 		{name: "a draft vouches for rows without a check", dir: "sequencer", file: "empty.go", rests: "S10", test: scripts,

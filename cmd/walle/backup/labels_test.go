@@ -38,3 +38,23 @@ func TestLabels(t *testing.T) {
 	const labels = `SELECT relname, coalesce(obj_description(oid), '-') FROM pg_class WHERE relnamespace = 'public'::regnamespace ORDER BY 1`
 	n.want(labels, "first_id_seq -, first_pkey -, latest index, once key, t table")
 }
+
+// TestLabelsBetweenBackups fails if a restore to a time gives a key or a counter a name that it never had, or brings back the
+// comment of a dropped column.
+func TestLabelsBetweenBackups(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.exec("CREATE TABLE first (id serial PRIMARY KEY, ref text, gone text)", "CREATE TABLE u (id serial UNIQUE NOT NULL)",
+		"COMMENT ON COLUMN first.ref IS 'former'; COMMENT ON COLUMN first.gone IS 'former'")
+	n.backup(dir)
+	const all = "SELECT statement FROM walle.definitions ORDER BY step"
+	definitions := map[string]string{now(): n.query(all)}
+	n.exec("ALTER TABLE first DROP ref, DROP gone, ADD ref int", "ALTER TABLE first RENAME TO t", "ALTER TABLE u RENAME id TO number")
+	definitions[now()] = n.query(all)
+	n.backup(dir)
+	for until, want := range definitions {
+		n.exec("DROP TABLE IF EXISTS first, t, u")
+		n.restore(dir, "--until", until)
+		n.want(all, want)
+	}
+}

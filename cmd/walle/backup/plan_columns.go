@@ -44,6 +44,11 @@ func columnsAt(t time.Time, earlier, later *state.Schema, changes []state.NameCh
 	then.RewindChecks(t, earlier)
 	then.RewindKeys(t)
 	then.RewindLabels(earlier)
+	for i := range then.Columns {
+		if c := &then.Columns[i]; c.Dropped { // DROP COLUMN has removed its comment, and another column may have its name
+			c.Comment = ""
+		}
+	}
 	return then
 }
 
@@ -65,9 +70,24 @@ func (j *job) setColumns(t time.Time, later *stream, changes []state.NameChange)
 	case later == nil: // the stream was dropped, so only the renames of its columns are known
 		j.Schema, j.laterSchema = columnsAt(t, j.Schema, j.Schema, changes), j.Schema
 	case later.Schema.Extends(j.Schema):
-		j.Schema, j.laterSchema = columnsAt(t, j.Schema, later.Schema, changes), later.Schema
+		then := columnsAt(t, j.Schema, later.Schema, changes)
+		j.Schema, j.laterSchema = j.withKeptNames(then, later.Schema), later.Schema
 		j.FormerColumns, j.Counted = later.FormerColumns, max(j.Counted, later.Counted)
 	}
+}
+
+// withKeptNames returns then, the schema at a time between the job's record and a later one, with the names that its key and
+// its counter have in both records. The job's record does not store a default name. If ALTER TABLE has renamed the table
+// or the column since, the default is another one, although the name has stayed.
+func (j *job) withKeptNames(then, later *state.Schema) *state.Schema {
+	then = new(*then)
+	if name := later.KeyName; name != "" && name == j.Schema.OwnKeyName(j.Name) {
+		then.NameOwnKey(j.as, name)
+	}
+	if later.Counter != nil && later.Counter.Name == j.Schema.SequenceName(j.Name) {
+		then.NameCounter(j.as, later.Counter.Name)
+	}
+	return then
 }
 
 // formerColumns returns the former names of the columns that the job restores.

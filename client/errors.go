@@ -48,6 +48,7 @@ const (
 	codeHeld       = "55P03"
 	codeNoStream   = "42P01"
 	codeNoColumn   = "42703"
+	codeNoFunction = "42883"
 	codeDenied     = "42501"
 	codeExists     = "23505"
 	codeOutOfRange = "22003"

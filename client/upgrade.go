@@ -110,7 +110,7 @@ func (p *partition) addStoppedLogs(ctx context.Context, own *nameReport) error {
 			return err
 		})
 		switch {
-		case hasCode(err, codeDenied, codeNoStream, codeNoColumn): // it is no log of this program
+		case hasCode(err, codeDenied, codeNoStream, codeNoColumn, codeNoFunction): // it is no log of this program: its data may be no bytea
 		case err != nil:
 			return err
 		case last.row != nil && len(statelog.Parse(last.row[0]).Names) > 0:

@@ -147,6 +147,18 @@ func TestPartitionAddedFirst(t *testing.T) {
 	}
 }
 
+// TestServiceWithOtherStream fails if a new partition never serves, because its service also has a stream of another shape.
+func TestServiceWithOtherStream(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.part(1).exec("CREATE STREAM %s (data jsonb) WITH (service = $$"+f.stream+"$$)", "SET walle_client.service = '*'",
+		"CLAIM STREAM %s", "INSERT INTO %s VALUES ('{}')")
+	r := f.deploy("anna", version1, client.Options{Lease: long}, 0).replicas[0]
+	f.awaitLead(r)
+	f.wantService(f.part(0).stream, f.stream)
+	f.call(r, "add", "a")
+}
+
 // TestAnnouncedNames fails if a leader enables a name that its own program lacks, only because an announcement has it.
 func TestAnnouncedNames(t *testing.T) {
 	t.Parallel()

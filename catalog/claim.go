@@ -83,7 +83,7 @@ func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mod
 // giveWay waits for the DROP or RENAME that has marked d, and returns the stream that has d's name afterwards.
 func (st *Statements) giveWay(ctx context.Context, d state.Desc, mode engine.Mode) (state.Desc, bool, error) {
 	if mode != engine.NoWait {
-		if err := st.catalog.Preparations.awaitUnmarked(ctx, d.ID, func() {}); err != nil {
+		if err := st.catalog.Preparations.awaitUnmarked(ctx, context.Background(), d.ID, func() {}); err != nil {
 			return state.Desc{}, false, err
 		}
 	}

@@ -130,15 +130,35 @@ func (ps *Preparations) Abandon(ctx context.Context, commit state.CommitID) erro
 	return nil // the commit had already ended
 }
 
+// LockWait begins a wait for another session. The context that it returns ends if the client's lock_timeout passes.
+type LockWait func(context.Context) (_ context.Context, end func())
+
+type lockWaitKey struct{}
+
+// WithLockWait returns a context under which begin limits each wait for another commit. Any change of the catalog can
+// meet such a wait, so the limit travels with the statement's context.
+func WithLockWait(ctx context.Context, begin LockWait) context.Context {
+	return context.WithValue(ctx, lockWaitKey{}, begin)
+}
+
 // AwaitUnmarked waits until no commit has marked a stream. A validation may take long, so the wait counts as progress for
-// as long as the catalog answers.
+// as long as the catalog answers. The LockWait of ctx can end it sooner.
 func (ps *Preparations) AwaitUnmarked(ctx context.Context, id replication.StreamID) error {
-	return ps.awaitUnmarked(ctx, id, func() { progress.Report(ctx) })
+	if d, _ := ps.catalog.Snapshot().StreamByID(id); !d.Mark.IsSet() {
+		return nil
+	}
+	limit := context.Background() // apart from ctx, because reports of progress must not restart it
+	if begin, ok := ctx.Value(lockWaitKey{}).(LockWait); ok {
+		var end func()
+		limit, end = begin(limit)
+		defer end()
+	}
+	return ps.awaitUnmarked(ctx, limit, id, func() { progress.Report(ctx) })
 }
 
 // awaitUnmarked implements AwaitUnmarked. It calls answered whenever an entry of the catalog arrives or a refresh
-// succeeds.
-func (ps *Preparations) awaitUnmarked(ctx context.Context, id replication.StreamID, answered func()) error {
+// succeeds. If limit ends first, the error is its cause.
+func (ps *Preparations) awaitUnmarked(ctx, limit context.Context, id replication.StreamID, answered func()) error {
 	c := ps.catalog
 	for {
 		replaced := c.Watch()
@@ -149,6 +169,8 @@ func (ps *Preparations) awaitUnmarked(ctx context.Context, id replication.Stream
 		case <-replaced:
 		case <-ctx.Done():
 			return c.ended(ctx, "change")
+		case <-limit.Done():
+			return context.Cause(limit)
 		case <-time.After(orphanPoll): // this node may not hear from the writer of the system stream
 			if _, err := c.Refresh(ctx); err != nil {
 				return err

@@ -90,6 +90,7 @@ type Result struct {
 // If Run returns an error, nothing has changed, unless the error is of KindUnknown. In that case the changes may have
 // been published, but the rows for the existing stream have not been appended.
 func (c Commit) Run(ctx context.Context) (Result, error) {
+	ctx = catalog.WithLockWait(ctx, c.Session.WaitForLease)
 	a := attempt{Commit: c, gentle: NewEviction(c.Catalog, c.Session, false), forced: NewEviction(c.Catalog, c.Session, true)}
 	r := Result{Forced: c.Draft.forcesAll()}
 	err := attempting(func() (err error) {

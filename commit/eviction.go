@@ -126,21 +126,10 @@ func (e *Eviction) reserve(ctx context.Context, victims []state.Desc) error {
 
 // awaitOtherCommit waits for a commit that has marked a stream. With force, it abandons that commit.
 func (e *Eviction) awaitOtherCommit(ctx context.Context, id replication.StreamID) error {
-	d, _ := e.catalog.Snapshot().StreamByID(id)
-	if !d.Mark.IsSet() {
-		return nil
-	}
-	if e.force {
+	if d, _ := e.catalog.Snapshot().StreamByID(id); e.force && d.Mark.IsSet() {
 		_ = e.catalog.Preparations.Abandon(ctx, d.Mark.Commit) // if it fails, the wait reports why
-		return e.catalog.Preparations.AwaitUnmarked(ctx, id)
 	}
-	ctx, end := e.session.WaitForLease(ctx)
-	defer end()
-	err := e.catalog.Preparations.AwaitUnmarked(ctx, id)
-	if err != nil && ctx.Err() != nil { // the cause says which timeout it was
-		return context.Cause(ctx)
-	}
-	return err
+	return e.catalog.Preparations.AwaitUnmarked(ctx, id)
 }
 
 // markings returns the marks to set on the victims (step 2 of Eviction). A stream that FORCE could not claim gets no

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/session"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -166,7 +167,7 @@ func task[S sql.Statement](run func(context.Context, *session.Session, S) error,
 // command is like task, but for a function of package admin.
 func command[S sql.Statement](run func(context.Context, admin.Session, S) error, needs right, rules rules) row[S] {
 	return task(func(ctx context.Context, s *session.Session, stmt S) error {
-		return run(ctx, s.Admin(), stmt)
+		return run(catalog.WithLockWait(ctx, s.WaitForLease), s.Admin(), stmt)
 	}, needs, rules)
 }
 
@@ -237,6 +238,8 @@ func (t statementTable) kindOf(stmt sql.Statement) *kind {
 // drafted is the row of a command that a transaction can roll back.
 func drafted[S sql.Statement](run func(context.Context, admin.Session, S) error) row[S] {
 	return task(func(ctx context.Context, s *session.Session, stmt S) error {
-		return s.RunDrafted(ctx, stmt, func(ctx context.Context, s admin.Session) error { return run(ctx, s, stmt) })
+		return s.RunDrafted(ctx, stmt, func(ctx context.Context, s admin.Session) error {
+			return run(catalog.WithLockWait(ctx, s.WaitForLease), s, stmt)
+		})
 	}, perObject, writes|audited|drafts)
 }

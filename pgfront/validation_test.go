@@ -239,6 +239,31 @@ func TestDDLOutwaitsLongCommit(t *testing.T) {
 	}
 }
 
+// lock_timeout must end every kind of wait for another commit, also if it is longer than the node's polling interval.
+func TestLockTimeoutEndsWaitOfDDL(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		conn, committer := s.connect(0), s.connect(0)
+		exec(t, conn, "CREATE TABLE t (n int, m int)", "SET lock_timeout = '3s'")
+		exec(t, committer, "SET lock_timeout = '3s'", "BEGIN", "ALTER TABLE t ADD o int")
+		d, _ := s.catalogs[0].Snapshot().Stream("t")
+		long := s.catalogs[0].Preparations.Begin()
+		if _, err := long.Prepare(t.Context(), nil, []state.Marking{state.MarkingOf(&d, false)}); err != nil {
+			t.Fatal(err)
+		}
+		defer time.AfterFunc(time.Minute, func() { long.End(t.Context()) }).Stop() // so that a failure does not hang
+		refused(t, committer, "COMMIT", "55P03")
+		for _, text := range []string{
+			"ALTER TABLE t ADD o int", "ALTER TABLE t DROP m", "ALTER TABLE t RENAME m TO o", "CREATE INDEX ON t (n)",
+			"COMMENT ON TABLE t IS 'x'", "SELECT 1; ALTER TABLE t ADD o int", "ALTER TABLE t RENAME TO u", "DROP TABLE t",
+		} {
+			refused(t, conn, text, "55P03")
+		}
+		long.End(t.Context())
+		exec(t, conn, "ALTER TABLE t ADD o int")
+	})
+}
+
 // Whenever a row refutes the rule that replaces another, the former one must stay as it was. At no time may both be out of force.
 func TestReplacedRuleRacesWithRow(t *testing.T) {
 	const constraints = `SELECT string_agg(conname || ' ' || pg_get_constraintdef(oid), '; ') FROM pg_constraint WHERE conrelid = 't'::regclass`

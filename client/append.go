@@ -44,7 +44,7 @@ type series struct {
 
 func (p *Pending) freesSpace() bool { return p.series != nil && p.series.freesSpace }
 
-// entries is how many entries p appends.
+// entries returns the number of entries that p appends.
 func (p *Pending) entries() int {
 	if p.columns != nil {
 		return 1
@@ -68,8 +68,9 @@ func (p *Pending) Wait(ctx context.Context) (Position, error) {
 	}
 }
 
-// Append appends entries atomically, at most 65,536 with 16 MiB together, and returns the position of the last one.
-// Concurrent calls are pipelined. If the claim has to move, the entries are appended exactly once.
+// Append appends entries atomically, and returns the position of the last one. One call takes at most 65,536 entries,
+// with a total of 16 MiB. Concurrent calls are pipelined. If the claim has to move, the entries are appended exactly
+// once.
 //
 // With ErrUnknown, they may or may not be in the stream; that happens only if ctx or the claim ends. With any other
 // error they are not, and never will be.

@@ -27,8 +27,8 @@ type backlog struct {
 	mu      sync.Mutex
 	waiting []*order
 	running bool
-	// The most followers in the next statement. A failure halves this limit, until the error can be given to a
-	// single follower.
+	// together is the maximum number of followers in the next statement. Each failure halves this limit, until a
+	// statement serves only one follower, which then gets the error.
 	together int
 }
 

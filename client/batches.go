@@ -51,7 +51,8 @@ func (c *Client) readAhead(ctx context.Context, s stream, after Position, limit 
 	yield(nil, failure)
 }
 
-// gather returns first and the values that wait behind it, up to limit in all. The channel must have no other receiver.
+// gather returns the value first, followed by the values that are already waiting in the channel. It returns at most
+// limit values. The channel must have no other receiver.
 func gather[T any](first T, waiting <-chan T, limit int) []T {
 	list := []T{first}
 	for len(list) < limit && len(waiting) > 0 {

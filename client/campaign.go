@@ -12,7 +12,8 @@ import (
 
 // Options are those of Campaign, Replicate, ReplicatePartitions and Import. The zero value is valid.
 type Options struct {
-	// Name is what others see of this program while it leads, such as its address. At most 4 KiB.
+	// Name identifies this program to other programs while it leads. It could be the program's address, and is at most
+	// 4 KiB long.
 	Name string
 	// Lease is how long the others wait for a leader that has crashed, from 100 ms to an hour. A leader that cannot
 	// reach a majority for three quarters of this time stops leading. Zero is the stream's lease, by default 10 s.
@@ -242,7 +243,8 @@ func (c *candidate) claim(conn *conn, mode string) (*grant, error) {
 	if g.identity, err = name.identify(conn); err != nil {
 		return nil, err
 	}
-	// This shows that the name still means the claimed stream, and replaces the valid_ms that waiting has used up.
+	// The next request confirms that the name still refers to the claimed stream. It also yields a fresh valid_ms,
+	// because the wait for the claim has used up the earlier one.
 	g.asked = now()
 	renewed, err := conn.query("RENEW " + c.object())
 	if hasCode(err, codeFenced, codeNotClaimed) {

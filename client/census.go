@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// longestValidity is how long an announcement is valid at most.
+// longestValidity is the longest time for which an announcement stays valid.
 const longestValidity = defaultLease / 5 * 7 / 2
 
 // census returns the last announcement of each other live instance that has partitions. Unlike the roster, which an

@@ -36,7 +36,7 @@ func withFromScratch(ctx context.Context) context.Context {
 	return context.WithValue(ctx, fromScratchKey{}, true)
 }
 
-// writeCheckpoint takes a checkpoint, and appends its mark. The caller holds the lock snapshotting.
+// writeCheckpoint takes a checkpoint, and appends its mark. The caller must hold g.snapshotting.
 func (g *reign) writeCheckpoint(w *snapshotWriter) error {
 	if err := g.checkpoint(w.ctx, &w.mark); err != nil {
 		return err
@@ -106,7 +106,8 @@ func (g *reign) checkpoint(ctx context.Context, next *mark) error {
 	return nil
 }
 
-// checkReached returns an error unless at equals asked, or is a later position that a state of this log can have.
+// checkReached returns an error unless the position at equals the position asked, or is a later position that a state
+// of this log can have.
 func (r *Replica) checkReached(ctx context.Context, asked, at Position) error {
 	switch {
 	case at == asked:

@@ -76,9 +76,9 @@ func newClaim(cand *candidate, g *grant, columns []pgconn.FieldDescription) *Cla
 }
 
 // Term is the fencing token: every later claim of the stream has a greater one. Pass it along with writes to other
-// systems, and have them reject a term below the greatest that they have seen. It does not change when the claim moves
-// to another node, although entries and observers then show a greater term. A stream that is created under the name of
-// a dropped or renamed one starts again at term 1.
+// systems, and have them reject a term below the greatest that they have seen. The result of Term does not change when
+// the claim moves to another node, although entries and observers then show a greater term. A stream that is created
+// under the name of a dropped or renamed one starts again at term 1.
 func (c *Claim) Term() int64 { return c.term }
 
 // Tail is the id of the last entry that is known to be committed. At first it is where the previous leader stopped.
@@ -135,7 +135,7 @@ func (c *Claim) Resign(ctx context.Context) error {
 	return nil
 }
 
-// resignTimeout limits the resignations that have no context of the user's.
+// resignTimeout limits the duration of a resignation for which the user has passed no context.
 const resignTimeout = 5 * time.Second
 
 func (c *Claim) resignSoon() error {
@@ -165,7 +165,7 @@ func (c *Claim) trimUnheld(ctx context.Context, first int64) (int64, error) {
 	}
 }
 
-// heldFrom returns the first held entry, if that is what an error is about.
+// heldFrom returns the first entry that a consumer holds, if err says that a hold has prevented a trim.
 func heldFrom(err error) (int64, bool) {
 	pg, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {

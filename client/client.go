@@ -27,9 +27,9 @@ type Client struct {
 	// stream that saves processor time on both sides. For [Partitions], zero means 100 ms.
 	// Set it before you use the Client.
 	BatchInterval time.Duration
-	// MaxSnapshots is how many replicas of this Client take a snapshot or a checkpoint at a time, and also how many load
-	// one. The others wait, but not for one that has stalled. Calls of [Replica.Snapshot] are not limited. Zero means 4.
-	// Set it before you use the Client.
+	// MaxSnapshots is how many replicas of this Client take a snapshot or a checkpoint at a time, and also how many
+	// load one. Further replicas wait for their turn. A replica that has stalled no longer counts towards the limit.
+	// Calls of [Replica.Snapshot] are not limited. Zero means 4. Set it before you use the Client.
 	MaxSnapshots int
 
 	hosts     []*pgconn.Config // one for each host of the connection string
@@ -118,7 +118,7 @@ func (c *Client) spawn(f func()) error {
 	return context.Cause(c.ctx)
 }
 
-// either returns a context that ends with ctx or with other, and has the cause of whichever ends first.
+// either returns a context that ends as soon as one of the two given contexts ends, and has the cause of that context.
 func either(ctx, other context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	if other.Err() != nil {

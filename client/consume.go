@@ -78,7 +78,8 @@ func (c *Client) ConsumeBatches(
 	return err
 }
 
-// prepareConsumer checks a consumer's name. If createOn names a stream, it creates the consumer unless that exists.
+// prepareConsumer checks a consumer's name. If createOn names a stream, it creates the consumer if the consumer does
+// not exist.
 func (c *Client) prepareConsumer(ctx context.Context, consumer stream, createOn, with string) error {
 	if consumer.check() != nil {
 		return fmt.Errorf("%q is not a valid name for a consumer", string(consumer))
@@ -188,8 +189,8 @@ func (t *turn) deliver(ctx context.Context, limit int, handle func(context.Conte
 	return temporaryError{errExpired}
 }
 
-// keep acknowledges handled entries and renews the lease, until one of those fails or the delivery has ended. It
-// calls lose if the lease expires.
+// keep acknowledges handled entries and renews the lease, until an acknowledgement or a renewal fails, or the delivery
+// has ended. It calls lose if the lease expires.
 func (t *turn) keep(delivered <-chan struct{}, lose func(error)) error {
 	expiry := time.AfterFunc(t.asked+t.valid-now(), func() { lose(t.conn.fail(errExpired)) })
 	defer expiry.Stop()

@@ -35,7 +35,8 @@ func (c *Client) Define(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// define runs a statement, and logs all its warnings. Its error shows the hint, which says how to go on.
+// define runs a statement, and logs all its warnings. An error includes the server's hint, which tells the user what
+// to do next.
 func (c *conn) define(statement string) error {
 	c.defining = true
 	_, err := c.query(statement)

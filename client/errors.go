@@ -21,12 +21,12 @@ var (
 	ErrNotLeader = errors.New("not the leader")
 	// ErrTrimmed means that the entries which a reader needs next have been trimmed.
 	ErrTrimmed = errors.New("entries have been trimmed")
-	// ErrDiverged means that a position is not in the stream, because that was dropped, recreated, restored or
+	// ErrDiverged means that a position is not in the stream, because the stream was dropped, recreated, restored or
 	// recovered. State that was built from the earlier entries does not fit the present ones.
 	ErrDiverged = errors.New("the stream has diverged")
 	// ErrCorrupt means that a snapshot does not match its hash, or that an entry was not written by Replicate.
 	ErrCorrupt = errors.New("the log is corrupt")
-	// ErrRebuild is for the function passed to [Replica.Update] to return, if it has left the state invalid.
+	// The function passed to [Replica.Update] returns ErrRebuild to say that it has left the state invalid.
 	ErrRebuild = errors.New("the state must be rebuilt")
 	// ErrNotEmpty means that [Client.Import] has found commands or a snapshot in the stream.
 	ErrNotEmpty = errors.New("the stream already has a state")
@@ -77,7 +77,7 @@ func (e serverError) isNodeFailure() bool {
 	return pghost.NodeFailed(e) || e.SeverityUnlocalized == "FATAL" || hasCode(e, "57014", codeRepeat)
 }
 
-// sqlState is empty unless err comes from the cluster.
+// sqlState returns the SQLSTATE of err, or the empty string if err does not come from the cluster.
 func sqlState(err error) string {
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return pg.Code
@@ -99,8 +99,8 @@ func isReplanned(err error) bool {
 	return ok && pg.Routine == "RevalidateCachedQuery"
 }
 
-// unknown is the error of an append that may have been committed. It does not wrap ErrNotLeader, which would promise
-// the opposite.
+// unknown is the error of an append that may have been committed. It does not wrap ErrNotLeader, because that error
+// promises that nothing was appended.
 func unknown(cause error) error {
 	if errors.Is(cause, ErrNotLeader) {
 		return fmt.Errorf("%w: %v", ErrUnknown, cause)

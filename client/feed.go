@@ -66,8 +66,9 @@ func (f *feed) hasEnded() bool {
 	return f.err != nil
 }
 
-// next waits for the first entry after at that passes the filter. It also advances at over the entries that do not
-// pass, even if it fails. Otherwise a trim could overtake the follower of a key that rarely has entries.
+// next waits for the first entry that follows the position *at and passes the filter. It also advances *at over the
+// entries that do not pass, even if it then returns an error. Otherwise a trim could overtake the follower of a key
+// that rarely has entries.
 func (f *feed) next(ctx context.Context, at *Position, wanted filter) (Entry, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

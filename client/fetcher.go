@@ -112,8 +112,8 @@ func (f *fetcher) warnIfOvertaken(ctx context.Context, next mark) {
 		"stream", string(r.stream), "remedy", remedy)
 }
 
-// replaceState replaces the state with a checkpoint. After an error nothing is known about the state, and the machine
-// stays before the entries that it cannot read, so it serves nothing until a later call has succeeded.
+// replaceState replaces the state with a checkpoint. After an error nothing is known about the state, and the
+// machine's position stays before the trimmed entries, so the replica serves nothing until a later call has succeeded.
 func (f *fetcher) replaceState(ctx context.Context, from mark) error {
 	m := f.replica.machine
 	m.mu.Lock()

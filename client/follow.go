@@ -31,8 +31,9 @@ func (c *Client) Follow(ctx context.Context, name string, after Position) iter.S
 	return c.follow(ctx, stream(name), nil, after)
 }
 
-// FollowKey is like Follow, but yields only the entries that have a key. The key can have any form that pgx accepts as a
-// parameter. Thousands of followers of one stream need only a few connections, and a slow one holds up no other.
+// FollowKey is like Follow, but yields only the entries that have the given key. The key can have any form that pgx
+// accepts as a parameter. Thousands of followers of one stream need only a few connections, and a slow one holds up no
+// other.
 func (c *Client) FollowKey(ctx context.Context, name string, key any, after Position) iter.Seq2[Entry, error] {
 	return c.follow(ctx, stream(name), &key, after)
 }
@@ -42,8 +43,8 @@ func (c *Client) Read(ctx context.Context, name string, after Position) iter.Seq
 	return c.entries(ctx, stream(name), after, present)
 }
 
-// Get returns the entry at a position. It fails with ErrTrimmed if that is no longer kept, and with ErrDiverged if the
-// stream has no such entry: it ends earlier, or does not match the position's Stream or Term.
+// Get returns the entry at a position. It fails with ErrTrimmed if the entry is no longer kept. It fails with
+// ErrDiverged if the stream ends before the position, or does not match the position's Stream or Term.
 func (c *Client) Get(ctx context.Context, name string, at Position) (found Entry, err error) {
 	if at.Entry < 1 {
 		return Entry{}, fmt.Errorf("there is no entry %d: the first one is 1", at.Entry)
@@ -70,7 +71,7 @@ const (
 	forever = math.MaxInt64
 )
 
-// auditEvery is the silence after which the node of a follower checks that it is not missing entries.
+// auditEvery is how long a stream may be silent before a follower's node checks that it is not missing entries.
 const auditEvery = 2 * time.Second
 
 var errBreak = errors.New("the loop has ended")
@@ -90,7 +91,7 @@ func (c *Client) entriesAs(ctx context.Context, s stream, after Position, until 
 	}
 }
 
-// iterate lets run drive a new reader, and yields the error with which it ends.
+// iterate creates a reader and passes it to the function run. The sequence ends with the error that run returns.
 func (c *Client) iterate(
 	ctx context.Context, s stream, after Position, until int64, yield func(Entry, error) bool, run func(*reader) error,
 ) {

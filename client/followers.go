@@ -97,7 +97,7 @@ func (all *followers) serveFromFeed(r *reader, sc schema, wanted filter) error {
 	}
 }
 
-// join returns a feed of the given schema. If there is none, it starts one after a position.
+// join returns a feed of the given schema. If there is none, it starts a feed that begins after the given position.
 func (all *followers) join(sc schema, after Position) *feed {
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -17,7 +17,7 @@ type gate struct {
 	took   atomic.Int64 // how long the slowest of the recent pieces of work has taken
 }
 
-// The limits of the time for which work keeps its place.
+// These constants bound the time for which a goroutine keeps its place in the gate.
 const (
 	minGateTime = 50 * time.Millisecond
 	maxGateTime = time.Second

@@ -10,11 +10,11 @@ import (
 // A hand-over is a resignation at a good moment: the successor is ready, and claims as soon as it is notified.
 
 const (
-	// maxHandOvers is how many partitions of an instance are between two leaders at a time.
+	// maxHandOvers is how many partitions an instance hands over at a time.
 	maxHandOvers = 4
 	// handOverTimeout limits the wait for one successor.
 	handOverTimeout = 2 * time.Second
-	// rosterSettles is how long the roster has to stay the same before leaders follow it.
+	// rosterSettles is how long the roster has to stay the same before leaders hand partitions over according to it.
 	rosterSettles = time.Second
 )
 
@@ -139,13 +139,15 @@ func (p *partition) betterLeader() string {
 	return ""
 }
 
-// hasSettled reports whether leaders should follow a roster. If announcements are held up, all instances drop out of it,
-// and return one after the other. The first to return must not get the partitions of the others.
+// hasSettled reports whether a roster is stable enough for leaders to hand partitions over according to it. If
+// announcements are delayed, all instances drop out of the roster, and then return one after the other. The first
+// instance to return must not get the partitions of all the other instances.
 func (ps *Partitions) hasSettled(r *roster) bool {
 	return r.instances[ps.presence.self] != nil && now()-r.since > max(rosterSettles, 10*ps.claims.steps.recent())
 }
 
-// offer hands the partition over, unless a program waits in line for it, which would get it instead.
+// offer hands the partition over, unless a program is waiting in line for its claim. That program would get the
+// partition instead of the chosen successor.
 func (p *partition) offer() {
 	if p.hasStandbys() {
 		p.handOver.extend(defaultLease)

@@ -11,9 +11,10 @@ import (
 	"github.com/walle-log/walle/internal/statelog"
 )
 
-// Import makes existing data the first state of a stream, before any instance replicates it. write writes the data as a
-// snapshot, which each instance then gets through State.Restore. An instance that has the data already can pass the
-// returned position as State.Applied instead. The log is no longer empty then, so the service's names wait for Upgrade.
+// Import makes existing data the first state of a stream, before any instance replicates it. write writes the data as
+// a snapshot, which each instance then gets through State.Restore. An instance that has the data already can pass the
+// returned position as State.Applied instead. After an import the log is no longer empty, so the names in
+// State.Commands are enabled only by Upgrade.
 //
 // Import fails with ErrNotEmpty if the stream has a command or a complete import, and with ErrNotLeader while another
 // program holds it. After any other error, call it again: the data is imported whole or not at all. With Options.Create it
@@ -48,7 +49,7 @@ func (c *Client) importFrom(ctx context.Context, name string, source State, opts
 	return Position{r.machine.fingerprint, taken.Entry, taken.Term}, nil
 }
 
-// runImport lets a replica lead for the time of one import.
+// runImport makes a replica the leader for the duration of one import.
 func runImport(r *Replica, create bool) (mark, error) {
 	err := r.client.ask(r.ctx, r.stream, func(conn *conn) error { return r.ensureBytes(conn, create) })
 	if err != nil {
@@ -79,7 +80,8 @@ func runImport(r *Replica, create bool) (mark, error) {
 	return g.importState(r.ctx, []byte(statelog.ImportHeader))
 }
 
-// checkEmpty reads the log, which may only have the remains of imports that have failed, and names.
+// checkEmpty reads the log, and fails if it contains anything except the remains of failed imports and the entries
+// that enable names.
 func checkEmpty(r *Replica) error {
 	err := r.consume(r.ctx, present)
 	if errors.Is(err, ErrTrimmed) || errors.Is(err, ErrNotEmpty) {

@@ -47,7 +47,7 @@ func (s stream) layout(conn *conn) (layout, error) {
 	return layout{s, id, columns[1:], i - 1, unique}, err
 }
 
-// versionOf returns the version that an event has to get; 0 if any will do.
+// versionOf returns the version that an event must get, or 0 if any version is acceptable.
 func (l layout) versionOf(e Event) int64 {
 	if l.unique && e.Version == 0 {
 		return 1
@@ -55,12 +55,13 @@ func (l layout) versionOf(e Event) int64 {
 	return e.Version
 }
 
-// canRepeat reports whether the stream would recognize all events if they came again.
+// canRepeat reports whether the stream would recognize all the events as duplicates if they were sent again.
 func (l layout) canRepeat(events []Event) bool {
 	return !slices.ContainsFunc(events, func(e Event) bool { return l.versionOf(e) == 0 })
 }
 
-// mustBeOf returns an error unless l belongs to now, the stream that currently has the name.
+// mustBeOf returns an error unless l describes the stream that currently has the name. The parameter now identifies
+// that stream.
 func (l layout) mustBeOf(now identity) error {
 	if l.identity != now {
 		return fmt.Errorf("the name %q has passed to another stream", string(l.stream))
@@ -102,7 +103,7 @@ type encodedEvent struct {
 
 var errMismatch = errors.New("the event does not fit the stream")
 
-// encode copies events into a batch. If they are repeated, all are idempotent.
+// encode copies events into a batch. If the parameter repeated is set, every event is treated as idempotent.
 func (l layout) encode(events []Event, repeated bool) (*batch, error) {
 	if slices.ContainsFunc(events, func(e Event) bool { return e.Idempotent }) && !l.canRepeat(events) {
 		return nil, fmt.Errorf("%w: an idempotent event needs a Version, and so do those that are published with it",

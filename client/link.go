@@ -105,7 +105,8 @@ func (l *link) lateAfter() time.Duration {
 	return l.renewEvery()
 }
 
-// watch sets the timeouts of conn. times says how many times longer than a renewal the expected answer takes.
+// watch sets the timeouts of conn. The expected answer takes longer than a renewal by the factor in the parameter
+// times.
 func (c *Claim) watch(conn *conn, times time.Duration) {
 	probeAfter := claimProbeAfter
 	if route := c.candidate.route; route != nil {
@@ -122,7 +123,7 @@ func (c *Claim) watch(conn *conn, times time.Duration) {
 	}
 }
 
-// moveBy is when a move has to end, by now().
+// moveBy returns the time by which a move must be complete, on the clock of now().
 func (c *Claim) moveBy() time.Duration { return c.leaseEnd() - time.Duration(c.grace.Load()) }
 
 // serve returns when the connection is no longer usable. If the error is temporary, the claim can move.
@@ -221,7 +222,7 @@ func (l *link) nextBatch() []request {
 	return slices.Clone(l.requests[before:])
 }
 
-// expectLocked begins the wait for the answer to the oldest request, unless that has begun.
+// expectLocked begins the wait for the answer to the oldest request, unless that wait has already begun.
 func (l *link) expectLocked() {
 	l.conn.expect(len(l.requests) > 0)
 	if len(l.requests) > 0 && l.endTransfer == nil {

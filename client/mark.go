@@ -36,7 +36,8 @@ type mark struct {
 
 func (m mark) isCheckpoint() bool { return m.StateEntry != 0 }
 
-// covers reports whether the snapshot and the entries from first on make up the whole state.
+// covers reports whether the whole state can be rebuilt from the snapshot and the entries whose ids are at least
+// first.
 func (m mark) covers(first int64) bool { return m.Entry+1 >= first }
 
 // statePosition is the position that the functions of the State get for this mark.
@@ -83,12 +84,12 @@ func decodeMark(e statelog.Entry) (m mark, err error) {
 	return m, nil
 }
 
-// beginsWith is the condition for the entries with a header.
+// beginsWith returns an SQL condition that selects the entries that begin with the given header.
 func beginsWith(header string) string {
 	return fmt.Sprintf(`substr(data, 1, %d) = '\x%x'::bytea`, len(header), header)
 }
 
-// Expressions with which a node tells entries apart.
+// These SQL expressions let a node distinguish the kinds of entries.
 var (
 	entryIsMark = fmt.Sprintf("(%s OR %s OR %s AND length(data) > %d)", beginsWith(statelog.SnapshotEndHeader),
 		beginsWith(statelog.NamedMarkHeader), beginsWith(statelog.AnchorHeader), len(statelog.AnchorHeader))
@@ -106,12 +107,12 @@ func (m mark) onlyParts() string {
 	return "CASE WHEN " + beginsWith(string(m.partHeader())) + " THEN data END"
 }
 
-// olderThan is the condition for entries of at least that age.
+// olderThan returns an SQL condition that selects the entries of at least the given age.
 func olderThan(age time.Duration) string {
 	return fmt.Sprintf("appended_at <= now() - interval '%d milliseconds'", age.Milliseconds())
 }
 
-// upTo is the condition for an entry and those before it.
+// upTo returns an SQL condition that selects the given entry and all earlier entries.
 func upTo(entry int64) string { return fmt.Sprint("entry_id <= ", entry) }
 
 // lastMark returns the newest mark whose entry meets the conditions, or else the zero mark.

@@ -40,7 +40,7 @@ func (n names) intersection(other []string) names {
 	return slices.DeleteFunc(slices.Clone(n), func(name string) bool { return !slices.Contains(other, name) })
 }
 
-// lacks returns those of wanted that n does not have.
+// lacks returns the names in wanted that are not in n.
 func (n names) lacks(wanted []string) (missing names) {
 	for _, name := range wanted {
 		if !n.has(name) {
@@ -108,8 +108,8 @@ func (s stream) outdated(missing names) error {
 // enables the name.
 func (r *Replica) Enabled(name string) bool { return r.machine.vocabulary.enabledNames().has(name) }
 
-// lastNamesQuery returns the query for the entry that has a log's enabled names. The search ends at the last mark, which
-// repeats the names if there were any.
+// lastNamesQuery returns a query that finds the last entry that lists the log's enabled names. The search ends at the
+// last mark, which repeats the names if there were any.
 func (s stream) lastNamesQuery() string {
 	const sql = "SELECT data FROM %s WHERE %s OR %s ORDER BY entry_id DESC LIMIT 1"
 	return fmt.Sprintf(sql, s.sql(), entryIsMark, beginsWith(statelog.NamesHeader))
@@ -140,7 +140,7 @@ func (r *Replica) checkCall(name string) error {
 
 var errNoApply = errors.New("State.Apply is nil, so a command needs a name: use Call")
 
-// enable appends the entry that enables names, unless they are enabled.
+// enable appends an entry that enables the wanted names, unless they are already enabled.
 //
 // It holds the lock reign.turn until the machine has consumed that entry, even if ctx ends. So the holder of that
 // lock always knows all names of the log, and a mark never repeats fewer names than were enabled before it.

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// needs is the part of an announcement that asks something of the leaders. Like the rest it is only a hint: an instance
-// that is not heard may have to fetch again.
+// needs is the part of an announcement that asks something of the leaders. Like the rest of the announcement, it is
+// only a hint. If the leaders do not receive it, the instance may have to fetch a checkpoint again.
 type needs struct {
 	// The instance is catching up, and needs the log after this entry.
 	After map[stream]int64 `json:"needs_after,omitempty"`

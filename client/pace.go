@@ -25,7 +25,7 @@ func (p *pace) note(waited time.Duration) {
 	p.longest, p.at = max(min(waited, maxPace), p.recentLocked()), time.Now()
 }
 
-// recent is the longest wait, halved for each paceHalfLife that has passed since.
+// recent returns the longest wait, halved once for each paceHalfLife that has passed since that wait.
 func (p *pace) recent() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

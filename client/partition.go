@@ -42,11 +42,11 @@ type partition struct {
 }
 
 const (
-	// successorLead is the head start of the instance that should lead a partition. The other instances claim only
-	// after it, in case that instance fails to.
+	// successorLead is the head start of the instance that should lead a partition. The other instances claim the
+	// partition only if it still has no leader after this time.
 	successorLead = 600 * time.Millisecond
-	// successorSteps is how long that instance takes to fetch the last entries and to claim, as a multiple of a
-	// renewal's time.
+	// successorSteps is how long the instance that should lead a partition takes to fetch the last entries and to
+	// claim, as a multiple of a renewal's time.
 	successorSteps = 6
 	// slowApply is how long a state may take for the entries of one fetch, and still be ready to lead.
 	slowApply = 500 * time.Millisecond
@@ -184,8 +184,8 @@ func (p *partition) mayCampaign() bool {
 	return (p.vacantSince.Load() != 0 || p.mayHold.Load()) && !p.opts.ReadOnly && !p.group.leaving.Load()
 }
 
-// campaignAt returns when this instance should claim the stream. following is when the instance began to follow
-// it.
+// campaignAt returns when this instance should claim the stream. The parameter following is the time at which the
+// instance began to follow the stream.
 func (p *partition) campaignAt(following time.Duration) time.Duration {
 	since, roster := max(time.Duration(p.vacantSince.Load()), following), p.group.presence.roster.Load()
 	switch self := p.group.presence.self; {

@@ -57,7 +57,8 @@ func (p *partition) applyKnown() error {
 	return nil
 }
 
-// catchUp brings the state at least to the entry until, or to the end of the log.
+// catchUp applies entries until the state has reached at least the entry whose id is the parameter until, or the end
+// of the log.
 func (p *partition) catchUp(ctx context.Context, until int64) error {
 	entries, err := p.fetch(ctx, p.machine.position(), until)
 	defer p.timeApply()() // start timing after the fetch, whose duration depends on the cluster and not on the state
@@ -96,7 +97,7 @@ func (p *partition) isAwaited() bool {
 	return p.mayCampaign() || p.observed.Load().Name == p.group.presence.self
 }
 
-// fetch returns the entries after at, up to until.
+// fetch returns the entries that follow the given position, up to the entry whose id is the parameter until.
 func (p *partition) fetch(ctx context.Context, at Position, until int64) (entries []Entry, err error) {
 	switch {
 	case until == 0 && at == Position{Stream: p.machine.fingerprint}:

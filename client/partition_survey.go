@@ -44,7 +44,7 @@ func (ps *Partitions) surveyAll() {
 	}
 }
 
-// survey compares partitions with what one node knows. A stream without a majority only delays it.
+// survey compares partitions with what one node knows. A stream without a majority only delays the survey.
 func survey(ctx context.Context, c *Client, partitions []*partition) error {
 	unseen, names := make(map[string]*partition), []string{}
 	for _, p := range partitions {

@@ -27,7 +27,8 @@ type Partitions struct {
 	claims, listeners *sessionPool
 	campaigns         chan struct{} // has an element for each partition that is claiming its stream
 	starts            *gate         // so that the first partitions lead before the last are opened
-	// First replays are long, and partitions that have already caught up must not wait behind them.
+	// firstReplays is a separate gate for the first replay of each partition. First replays are long, and partitions
+	// that have already caught up must not wait behind them.
 	firstReplays *gate
 	replays      *gate
 	fetches      fetchTurns
@@ -221,8 +222,8 @@ func (ps *Partitions) Status() []PartitionStatus {
 // closeTimeout limits the hand-over in Close.
 const closeTimeout = 15 * time.Second
 
-// Close calls HandOver for up to 15 seconds, unless you have called it, and then closes all replicas. No function of a
-// state runs afterwards. It returns the errors that had stopped replicas before.
+// Close calls HandOver for up to 15 seconds, unless you have already called HandOver, and then closes all replicas. No
+// function of a state runs afterwards. If errors had already stopped some replicas, Close returns those errors.
 func (ps *Partitions) Close() error {
 	if !ps.leaving.Load() {
 		ctx, cancel := context.WithTimeout(ps.ctx, closeTimeout)
@@ -269,8 +270,8 @@ func (ps *Partitions) report() (streams, behind []stream) {
 	return streams, behind
 }
 
-// noteRoster shows a new roster to the upgrader, to the partitions without a leader, and to those whose checkpoint cannot
-// be fetched.
+// noteRoster passes a new roster to the upgrader, to the partitions without a leader, and to the partitions whose
+// checkpoint cannot be fetched.
 func (ps *Partitions) noteRoster() {
 	if ps.upgrader.noteRoster(ps.presence.roster.Load()) {
 		ps.presence.announceSoon() // Upgrade waits to hear of the progress
@@ -289,8 +290,8 @@ func (ps *Partitions) noteRoster() {
 	}
 }
 
-// noteRefusal tells the partitions that this instance leads that announcements are being refused for lack of
-// space.
+// noteRefusal is called when an announcement is refused for lack of space. It informs the partitions that this
+// instance leads.
 func (ps *Partitions) noteRefusal(lasted time.Duration) {
 	for _, p := range ps.list() {
 		if g := p.reign.Load(); g != nil {

@@ -31,7 +31,7 @@ func listOf(columns []pgconn.FieldDescription) (list valueList, last uint16) {
 	return valueList{columns[0].TableOID, len(columns)}, columns[len(columns)-1].TableAttributeNumber
 }
 
-// note records that the program has used these first columns of a stream.
+// note records that the program has used the given columns, which are the first columns of a stream.
 func (p *positions) note(columns []pgconn.FieldDescription) {
 	list, last := listOf(columns)
 	if _, known := p.last.Load(list); !known && list.table != 0 {

@@ -13,8 +13,9 @@ import (
 	"time"
 )
 
-// presence tells the instances of a service of each other, through a shared stream. An instance reads its own
-// announcements like all others, so all build the same [roster]. Without that stream, partitions still get leaders.
+// presence lets the instances of a service learn of each other through a shared stream. Each instance reads all
+// announcements, including its own, so all instances build the same [roster]. Partitions get leaders even if that
+// stream is unavailable.
 type presence struct {
 	client   *Client
 	stream   stream
@@ -168,8 +169,8 @@ func (p *presence) forgetSilent() {
 	}
 }
 
-// update publishes a new roster, whose instances change has edited. change reports whether the partitions must be
-// spread anew.
+// update publishes a new roster. It first calls the function change, which edits the roster's instances and reports
+// whether the partitions must be spread anew.
 func (p *presence) update(change func(map[string]*instance) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -236,8 +237,8 @@ func (p *presence) publish(ctx context.Context, a announcement) error {
 	return err
 }
 
-// announceNow triggers an announcement, and waits up to a second until shown is true for this instance's entry in
-// the roster. shown gets nil if there is no such entry.
+// announceNow triggers an announcement, and waits up to a second until the function shown returns true for this
+// instance's entry in the roster. The function gets nil if there is no such entry.
 func (p *presence) announceNow(ctx context.Context, shown func(self *instance) bool) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

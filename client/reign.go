@@ -106,9 +106,9 @@ func (r *Replica) Update(ctx context.Context, change func(commit func(command []
 // reign is one period in which a replica leads, from the moment it has applied the whole log until its claim ends.
 // It sends entries to the claim and to the machine in the same order.
 //
-// For example, Call takes the lock turn, queues its command with the claim, adds a proposal to the channel
-// proposals, and releases the lock. applyAll then waits for each proposal's commit in order, and applies it. The
-// lock is not held during the commit, so concurrent calls are pipelined.
+// For example, Call takes the lock named turn, queues its command with the claim, adds a proposal to the channel
+// proposals, and releases the lock. applyAll then waits for each proposal's commit in order, and applies it. The lock
+// is not held during the commit, so concurrent calls are pipelined.
 type reign struct {
 	replica *Replica
 	claim   *Claim
@@ -204,7 +204,7 @@ func (g *reign) acquire(ctx context.Context, lock chan<- struct{}) error {
 	}
 }
 
-// awaitApplied waits until all proposals are applied, or have failed. The caller has the turn.
+// awaitApplied waits until all proposals are applied, or have failed. The caller must hold g.turn.
 func (g *reign) awaitApplied(ctx context.Context) error {
 	if g.last == nil {
 		return nil
@@ -227,8 +227,8 @@ func (g *reign) submit(ctx context.Context, s *series, entries ...[]byte) (*prop
 	return g.submitInTurn(ctx, s, entries...)
 }
 
-// submitInTurn is submit for a caller that holds the lock turn. It adds the enabled names to marks, because the
-// names cannot change while that lock is held.
+// submitInTurn is like submit, for a caller that holds g.turn. It adds the enabled names to marks, because the names
+// cannot change while that lock is held.
 func (g *reign) submitInTurn(ctx context.Context, s *series, entries ...[]byte) (*proposal, error) {
 	for _, data := range entries {
 		if statelog.IsPlainMark(data) {
@@ -270,7 +270,8 @@ func (g *reign) applyAll() {
 	}
 }
 
-// commitLocked appends a command that the state has applied itself. The caller has the turn and the machine's lock.
+// commitLocked appends a command that the state has applied itself. The caller must hold g.turn and the machine's
+// lock.
 func (g *reign) commitLocked(s *series, command []byte) (Position, error) {
 	var parts []*Pending
 	var unsent error

@@ -22,7 +22,8 @@ var errUncovered = errors.New("no snapshot covers them")
 
 func needsSnapshot(err error) bool { return errors.Is(err, ErrTrimmed) && !isStateError(err) }
 
-// replay applies the log up to an entry. If the next one was trimmed, it continues from the last snapshot or checkpoint.
+// replay applies the log up to the given entry. If an entry that it needs was trimmed, it continues from the last
+// snapshot or checkpoint.
 func (r *Replica) replay(ctx context.Context, until int64) error {
 	var tried mark
 	var waited, pause time.Duration
@@ -69,8 +70,8 @@ func (r *Replica) consume(ctx context.Context, until int64) error {
 	return nil
 }
 
-// loadLast replaces the state with the last usable snapshot or checkpoint, provided that helps returns true for
-// its mark.
+// loadLast replaces the state with the last usable snapshot or checkpoint, provided that the function helps returns
+// true for its mark.
 func (r *Replica) loadLast(ctx context.Context, helps func(mark) bool) (mark, error) {
 	place, err := r.client.loading.enter(ctx, r.client.MaxSnapshots)
 	if err != nil {

@@ -59,16 +59,16 @@ func isRefusedRequest(err error) bool {
 	return errors.Is(err, ErrRequestExpired) || errors.Is(err, ErrRequestID)
 }
 
-// SetLimit sets how many requests the table remembers, at least one. Choose the most that arrive during the longest series
-// of retries. All instances must set it at the same entry, so call it only from a command, or with a constant that no version
-// changes when you make the empty state. A snapshot brings its own limit.
+// SetLimit sets how many requests the table remembers, at least one. Choose the largest number of requests that can
+// arrive during the longest series of retries. All instances must set it at the same entry, so call it only from a
+// command, or with a constant that no version changes when you make the empty state. A snapshot brings its own limit.
 func (r *Requests[R]) SetLimit(limit int) {
 	r.table.Limit = max(limit, 1)
 	r.evict()
 }
 
-// Do returns the result that the request has had before. If it is new, Do calls run, and remembers the result. at is
-// [Command.Time].
+// Do returns the remembered result if the request has run before. For a new request, Do calls run and remembers the
+// result. Pass [Command.Time] as the parameter at.
 func (r *Requests[R]) Do(id uuid.UUID, at time.Time, run func() R) (result R, err error) {
 	t := &r.table
 	i, known := t.search(id)

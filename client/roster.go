@@ -27,7 +27,8 @@ type roster struct {
 	since     time.Duration // when preferred was computed
 }
 
-// successor returns the preferred instance if that is ready, else another that is ready, else the empty string.
+// successor returns the partition's preferred instance if that instance is ready. Otherwise it returns another
+// instance that is ready, or the empty string if there is none.
 func (r *roster) successor(s stream) (best string) {
 	if name := r.preferred[s]; r.instances[name].isReady(s) {
 		return name

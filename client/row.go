@@ -67,7 +67,7 @@ func (e Entry) size() int {
 	return bytes
 }
 
-// typeMaps exist because a pgtype.Map is not safe for concurrent use.
+// typeMaps is a pool, because a pgtype.Map is not safe for concurrent use.
 var typeMaps = sync.Pool{New: func() any { return pgtype.NewMap() }}
 
 // holdsBytes reports whether these are the columns of a stream that was created without a column list.
@@ -75,7 +75,8 @@ func holdsBytes(columns []pgconn.FieldDescription) bool {
 	return len(columns) == 1 && beginsWithBytes(columns)
 }
 
-// beginsWithBytes also holds for a stream that was declared like one without a column list, and has gained columns.
+// beginsWithBytes is like holdsBytes, but also accepts a stream that began with the same column as a stream of bytes,
+// and has since gained more columns.
 func beginsWithBytes(columns []pgconn.FieldDescription) bool {
 	return len(columns) > 0 && columns[0].Name == "data" && columns[0].DataTypeOID == pgtype.ByteaOID
 }

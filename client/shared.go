@@ -91,7 +91,8 @@ func (s *sharedSession) occupied() int {
 	return len(s.seats)
 }
 
-// moveBy is when the moves of all its claims have to end. It allows a tenth of the lease for their logins.
+// moveBy returns the time by which the moves of all the session's claims must be complete. It allows a tenth of the
+// lease for the logins of those moves.
 func (s *sharedSession) moveBy() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +114,7 @@ func (s *sharedSession) evict(name stream) {
 	}
 }
 
-// encode returns messages as they are sent. Only one of more than 2 GiB could fail.
+// encode returns the wire format of the messages. Encoding could fail only for a message of more than 2 GiB.
 func encode(messages ...pgproto3.Message) (data []byte) {
 	for _, m := range messages {
 		data, _ = m.Encode(data)

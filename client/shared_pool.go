@@ -17,14 +17,15 @@ type sessionPool struct {
 	client  *Client
 	prepare func(*conn) error   // runs on each new session
 	cleanUp func(stream) string // the statements to run when a seat is closed
-	// How many sessions the pool opens before any is full, so that statements run in parallel.
+	// width is how many sessions the pool opens even though none is full, so that statements run in parallel.
 	width  int
 	window *window // shared by all its claims, including those that have their own sessions
 
 	lease     atomic.Int64 // the shortest lease of its claims; zero if it has none
 	claimTime atomic.Int64 // how long the quickest CLAIM has taken; zero before the first
 	slowest   atomic.Int64 // how long the slowest of the recent requests has taken
-	// Recent steps, as nodes report them or as renewals measure them, also in the sessions of single claims.
+	// steps tracks recent steps, as nodes report them or as renewals measure them. A step is the time of one sync plus
+	// one round trip between nodes. Claims that have their own sessions contribute too.
 	steps  pace
 	held   atomic.Int64 // how many claims it has
 	seated atomic.Int64 // counts the seats, to give their statements different names
@@ -74,7 +75,7 @@ func (p *sessionPool) close() {
 	p.running.Wait()
 }
 
-// lower sets v to d, if that is less or v is zero.
+// lower sets v to d if d is less than v, or if v is zero.
 func lower(v *atomic.Int64, d time.Duration) {
 	for old := v.Load(); (old == 0 || int64(d) < old) && !v.CompareAndSwap(old, int64(d)); old = v.Load() {
 	}
@@ -88,8 +89,8 @@ func (p *sessionPool) leaseShare(n int64) time.Duration {
 	return patience
 }
 
-// probeAfter is longer than for a single claim, because a false alarm moves hundreds.
-// It grows with the renewals: a node that is busy with them answers probes more slowly than an idle witness.
+// probeAfter is longer than for a single claim, because a false alarm moves hundreds of claims. It grows with the load
+// of renewals, because a node that is busy with renewals answers probes more slowly than an idle witness.
 func (p *sessionPool) probeAfter() time.Duration {
 	return min(max(p.leaseShare(10)/2, 2*p.steps.recent()), p.leaseShare(10))
 }
@@ -125,7 +126,7 @@ func (p *sessionPool) turnPatience() time.Duration {
 // isSlow reports whether the claims of a session would lose their leases if they moved one after the other.
 func (p *sessionPool) isSlow() bool { return p.steps.recent() > p.leaseShare(40) }
 
-// cheapRenewals is how many renewals a second cost an idle cluster next to nothing.
+// cheapRenewals is a rate of renewals per second that puts almost no load on an idle cluster.
 const cheapRenewals = 200
 
 // beat returns the time between the renewals of a claim. It is a tenth of the lease, as for a single claim. If

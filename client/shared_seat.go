@@ -38,7 +38,7 @@ func (s *seat) deliverLocked(messages []byte) {
 	signal(s.arrived)
 }
 
-// Read returns what has arrived before it reports a failure.
+// Read returns all data that have arrived. Only then does it report a failure of the session.
 func (s *seat) Read(p []byte) (int, error) {
 	for {
 		failure := context.Cause(s.ctx)
@@ -136,7 +136,7 @@ func (s *seat) closeWith(statement string) {
 	s.closeLocked(statement)
 }
 
-// closeLocked runs a last statement, unless that is empty, and removes what the seat has left in the session.
+// closeLocked runs the given statement, unless it is empty, and then removes what the seat has left in the session.
 func (s *seat) closeLocked(statement string) {
 	if s.ctx.Err() != nil {
 		return

@@ -33,13 +33,14 @@ const (
 	// maxHoldUp is three times the default of append_timeout. A session that holds a RENEW up for longer has probably died
 	// silently, and a leader that cannot append must not keep its lease.
 	maxHoldUp = 30 * time.Second
-	// maxSidingBatch keeps the statements within a socket's buffers, since all are sent before an answer is read.
+	// maxSidingBatch keeps a batch of statements small enough for a socket's buffers, since the whole batch is sent
+	// before any answer is read.
 	maxSidingBatch = 256
 )
 
-// passTransfer keeps the claim alive during a large transfer on the connection busy, by renewing on a siding until
-// stop is called. It does nothing for a small transfer. Each renewal also shows that the node reaches a majority,
-// so the watchdog of busy keeps waiting.
+// passTransfer keeps the claim alive during a large transfer on the given connection, by renewing on a siding until
+// stop is called. It does nothing for a small transfer. Each renewal also shows that the node reaches a majority, so
+// the watchdog of busy keeps waiting.
 func (c *Claim) passTransfer(busy *conn, bytes int64) (stop func()) {
 	if bytes <= sharedGroupCost {
 		return func() {}

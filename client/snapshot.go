@@ -19,7 +19,8 @@ import (
 // Options.SnapshotBytes says.
 //
 // If the log has no command yet, the other instances restore this snapshot, so they get whatever data the leader has
-// started with. [Client.Import] does that without depending on which instance leads. A checkpoint is not taken then.
+// started with. [Client.Import] does that without depending on which instance leads. For such a log, Snapshot takes no
+// checkpoint.
 func (r *Replica) Snapshot(ctx context.Context) error {
 	if !r.machine.state.saves() {
 		return errNoSnapshots
@@ -67,8 +68,8 @@ func (g *reign) snapshotInTurn(ctx context.Context) (mark, error) {
 	return g.snapshot(ctx, place, 0)
 }
 
-// snapshot appends a snapshot or a checkpoint of the present state. If the last command's entry id is below least,
-// it first appends an anchor, which gives the snapshot a later position.
+// snapshot appends a snapshot or a checkpoint of the present state. If the last command's entry id is below the
+// parameter least, it first appends an anchor, which gives the snapshot a later position.
 func (g *reign) snapshot(ctx context.Context, place *snapshotPlace, least int64) (mark, error) {
 	if err := g.acquire(ctx, g.snapshotting); err != nil {
 		return mark{}, err
@@ -86,7 +87,7 @@ func (g *reign) snapshot(ctx context.Context, place *snapshotPlace, least int64)
 	return taken, err
 }
 
-// writeSnapshot appends the anchors, and then a snapshot or a checkpoint. The caller holds the lock snapshotting.
+// writeSnapshot appends the anchors, and then a snapshot or a checkpoint. The caller must hold g.snapshotting.
 func (g *reign) writeSnapshot(w *snapshotWriter, anchors ...[]byte) (mark, error) {
 	if len(anchors) > 0 {
 		at, err := w.commit(anchors...)
@@ -125,8 +126,8 @@ func (g *reign) writeParts(w *snapshotWriter) error {
 	return nil
 }
 
-// capture calls read between two commands, and stores that position in next, unless next already has a later
-// position.
+// capture calls the function read while no command is being applied. It stores the state's position in *next, unless
+// that mark already has a later position.
 func (g *reign) capture(next *mark, read func() error) error {
 	m := g.replica.machine
 	m.mu.Lock()

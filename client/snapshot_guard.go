@@ -39,7 +39,8 @@ func (g *reign) guardSnapshot(ctx context.Context) {
 // replacementTime is how long instances wait for the leader to replace a snapshot.
 const replacementTime = 15 * time.Second
 
-// leaveSnapshot lets a leader that is about to stop look for a trim once more: it may be the last instance.
+// leaveSnapshot is called by a leader that is about to stop. It checks once more that no trim has deleted the only
+// snapshot, because this instance may be the last one that has the state.
 func (r *Replica) leaveSnapshot(ctx context.Context) error {
 	g, err := r.leading()
 	if err != nil {

@@ -24,7 +24,7 @@ type snapshotLimit struct {
 	places chan struct{}
 }
 
-// enter waits for a place. The first call decides how many there are.
+// enter waits for a place. The first call sets the number of places.
 func (l *snapshotLimit) enter(ctx context.Context, places int) (*snapshotPlace, error) {
 	l.sized.Do(func() { l.places = make(chan struct{}, cmp.Or(max(places, 0), defaultMaxSnapshots)) })
 	select {
@@ -42,7 +42,7 @@ type snapshotPlace struct {
 	stall *time.Timer
 }
 
-// keep holds the place for d from now on, unless it is lost already.
+// keep holds the place for the duration d from now on, unless the place is already lost.
 func (p *snapshotPlace) keep(d time.Duration) {
 	if p != nil {
 		p.stall.Reset(d)

@@ -9,7 +9,7 @@ import (
 
 const (
 	defaultSnapshotBytes = 64 << 20
-	// The pause after a checkpoint has failed doubles up to one of these.
+	// The pause after a failed checkpoint doubles with each failure, up to one of these limits.
 	maxCheckpointPause = 30 * time.Second
 	maxPauseWhenFull   = 5 * time.Second
 	// handOverGap is how long the next snapshot is postponed after a snapshot has held up a hand-over. The
@@ -49,8 +49,8 @@ func (s *schedule) noteCommands() {
 	}
 }
 
-// noteFull records that the log has been full for the time lasted. commands is the bytes that a checkpoint would
-// free.
+// noteFull records that the log has been full for the given duration. The parameter commands is the number of bytes
+// that a checkpoint would free.
 func (s *schedule) noteFull(lasted time.Duration, commands int64) {
 	if lasted >= worthAfter(commands-int64(len(s.replica.machine.lastSeen().Reference))) {
 		s.urge()

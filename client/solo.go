@@ -34,7 +34,8 @@ func (s *solo) watch() {
 	}
 }
 
-// watchTrims tells a leader where its stream begins, and a follower that is behind where it ends.
+// watchTrims keeps the replica informed of the stream's extent. A leader needs to know where the stream begins, and a
+// follower that is behind needs to know where the stream ends.
 func (s *solo) watchTrims() {
 	for sleep(s.ctx, auditEvery) {
 		if s.reign.Load() != nil || s.Lag() > 0 {

@@ -30,10 +30,11 @@ type Command struct {
 //
 // The log is trimmed only if the state has Snapshot, which copies it into the log, or Checkpoint, which keeps it elsewhere.
 type State struct {
-	// Applied is the position of a state that has survived a restart: the last one that a command, Restore, Fetch or the
-	// commit of Update gave it. Store it atomically with the state. Neither needs to be synced, since an older state with
-	// its older position is as good, unless checkpoints rely on this copy: see Sync. The zero Position means that the state
-	// is empty: to begin with existing data, use [Client.Import].
+	// Applied is the position of a state that has survived a restart: the last one that a command, Restore, Fetch or
+	// the commit of Update gave it. Store it atomically with the state. Neither the position nor the state needs to be
+	// synced, because the replica can also continue from an older state with its older position. The exception is a
+	// copy of the state on which checkpoints rely: see Sync. The zero Position means that the state is empty: to begin
+	// with existing data, use [Client.Import].
 	Applied Position
 
 	// Commands has a function for each name. It is called on every instance, in the order of the log. On the leader, Call
@@ -60,9 +61,10 @@ type State struct {
 	// become empty. Reads may run meanwhile, so switch to the new state in one step.
 	Restore func(at Position, r io.Reader) error
 
-	// Checkpoint makes the state durable somewhere that outlives this instance, such as an object store or the disks of
-	// other instances. It returns the position of the saved state, which is at or a later one, and a reference of at most
-	// 64 KiB for Fetch. The log keeps only that reference, so the commands before it survive only in your copy.
+	// Checkpoint makes the state durable somewhere that outlives this instance, such as an object store or the disks
+	// of other instances. It returns the position of the saved state, which must not precede the parameter at. It also
+	// returns a reference of at most 64 KiB for Fetch. The log keeps only that reference, so the commands before it
+	// survive only in your copy.
 	//
 	// If Checkpoint is set, the leader calls it in place of Snapshot, while commands go on. ctx ends with the leadership.
 	// After an error nothing is trimmed, and it is called again. It may be called twice for one position, and must not
@@ -79,7 +81,7 @@ type State struct {
 	Fetch func(ctx context.Context, at Position, reference []byte) (loaded Position, err error)
 
 	// Release tells the leader, after a trim, that the log no longer needs any checkpoint of its stream whose Entry is
-	// less than that of before. A backup may still need them. A call that fails or is missed is made up for by the next.
+	// less than before.Entry. A backup may still need them. A call that fails or is missed is made up for by the next.
 	// Release may be nil.
 	Release func(ctx context.Context, before Position) error
 
@@ -170,8 +172,9 @@ func (m *machine) lastSeen() mark {
 	return mark{}
 }
 
-// isLastInDoubt reports whether any instance has failed to fetch the last checkpoint. The doubt outlasts that instance's
-// announcements, since a full disk refuses those just when the leader wants to trim most.
+// isLastInDoubt reports whether any instance has failed to fetch the last checkpoint. The doubt outlasts that
+// instance's announcements, because a full disk refuses announcements at the very time when the leader most needs to
+// trim.
 func (m *machine) isLastInDoubt() bool {
 	last := m.lastSeen()
 	return m.unfetched.Load() != nil || (last.isCheckpoint() && last.ID == m.doubted.Load())

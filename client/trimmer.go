@@ -68,7 +68,7 @@ func (t *trimmer) warn(ctx context.Context, err error) {
 	}
 }
 
-// trimAfter trims the log after the scheduled snapshot taken.
+// trimAfter trims the log after a scheduled snapshot. The parameter taken is the mark of that snapshot.
 func (t *trimmer) trimAfter(ctx context.Context, taken mark) error {
 	if !t.isShortOfSpace() {
 		return t.trimTo(ctx, t.replica.machine.lastButOne(), heedNeeds)
@@ -98,7 +98,7 @@ func (t *trimmer) trimWhenFull(ctx context.Context) {
 	}
 }
 
-// trimLater finishes the trims of this leader and of the one before, until ctx ends.
+// trimLater finishes the incomplete trims of this leader and of the previous leader, until ctx ends.
 func (t *trimmer) trimLater(ctx context.Context) {
 	if !t.replica.machine.state.saves() {
 		return
@@ -176,7 +176,7 @@ func (t *trimmer) trimTo(ctx context.Context, goal mark, rule needsRule) error {
 	return err
 }
 
-// advance is one trim. The caller holds the lock trimming.
+// advance performs one trim. The caller must hold t.trimming.
 func (t *trimmer) advance(ctx context.Context, rule needsRule) error {
 	oldest, err := t.limitByAge(ctx, t.goal)
 	if err != nil {
@@ -226,7 +226,7 @@ var (
 	errInDoubt = errors.New("the log is full, and waits for a new checkpoint, since an instance has failed to fetch the last one")
 )
 
-// noteObstacle tells the operator why a full log stays so.
+// noteObstacle tells the operator why a full log is not being trimmed.
 func (t *trimmer) noteObstacle(ctx context.Context, why error) {
 	if !t.shortage.lasts() {
 		why = nil

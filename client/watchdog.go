@@ -56,7 +56,8 @@ func (w *watchdog) watch(probeAfter, patience time.Duration) {
 	w.watchWithin(probeAfter, patience, forever)
 }
 
-// watchWithin is for a connection that has to be given up in time for a lease to be renewed elsewhere.
+// watchWithin sets the timeouts of a connection that must be given up early enough for a lease to be renewed on
+// another node.
 func (w *watchdog) watchWithin(probeAfter, patience, maxPatience time.Duration) {
 	w.probeAfter, w.patience, w.maxPatience = probeAfter, patience, maxPatience
 }
@@ -183,7 +184,7 @@ func (c *conn) quietBeforeProbe(probeAfter time.Duration) time.Duration {
 	return probeAfter + time.Duration(c.probeDelay.Load())
 }
 
-// leave gives the connection up, once its scout agrees.
+// leave gives up the connection as soon as its scout agrees.
 func (s *silence) leave(why error, since time.Duration) {
 	c, scout := s.conn, s.conn.scout
 	if scout == nil {

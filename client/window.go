@@ -71,7 +71,8 @@ func (s *windowShare) answered(cost int64, late bool) {
 	w.freeLocked(cost)
 }
 
-// leaveLine is for a link that no longer has the request with which it got in line.
+// leaveLine removes the link from the line. A link calls it when it no longer has the request for which it was
+// waiting.
 func (s *windowShare) leaveLine() {
 	w := s.window
 	w.mu.Lock()

@@ -260,7 +260,7 @@ const (
 	secretFile fs.FileMode = 0o600
 )
 
-// write writes files, none of which may exist without --renew.
+// write writes the given files. Without --renew, it fails if any of them already exists.
 func (c *certificates) write(files ...certFile) error {
 	for _, f := range files {
 		if _, err := os.Lstat(f.path); !errors.Is(err, fs.ErrNotExist) && !c.renew {

@@ -39,7 +39,7 @@ func newArchived(h archive.Holding, store *ahead.Place) *archived {
 
 func (a *archived) lost() state.LostRanges { return a.Record.Stream.Abandoned }
 
-// holes lists the entries of a span that are neither in an object nor abandoned.
+// holes lists the entries of a span that no object contains, except for the entries that were abandoned.
 func (a *archived) holes(s object.Span) []object.Span { return archive.Holes(a.objects, s, a.lost()) }
 
 func endOf(n object.Name) position { return position{n.Last, n.Chain, n.Until} }
@@ -64,7 +64,7 @@ func (a *archived) name() string {
 	return a.Record.Stream.Name
 }
 
-// is reports whether a value of --stream is the stream's name or id.
+// is reports whether wanted, a value of --stream, equals the stream's name or id.
 func (a *archived) is(wanted string) bool { return wanted == a.name() || wanted == a.id() }
 
 func (all inventory) where(keep func(*archived) bool) inventory {

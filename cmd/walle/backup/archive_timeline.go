@@ -66,7 +66,7 @@ func openInventory(ctx context.Context, p place.Place, choose timelineChoice, wa
 	return all, nil
 }
 
-// warnOfLine warns if a timeline may have more or fewer entries than the cluster had.
+// warnOfLine warns if the archive's timeline may hold more entries, or fewer entries, than the cluster had.
 func warnOfLine(ctx context.Context, root archive.Root, tree timeline.Tree, id timeline.ID, warn func(string)) error {
 	other, err := root.OtherLocation(ctx, tree, tree.Line(id))
 	if err != nil {

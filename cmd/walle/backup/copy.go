@@ -143,7 +143,8 @@ func (c *copier) confirm(ctx context.Context, at position) (position, bool, erro
 	return found, found.same(at), err
 }
 
-// peek sets Base, and returns the first entry from id on; zero if there is none.
+// peek sets Base, and returns the position of the first entry whose id is at least id. It returns zero if there is no
+// such entry.
 func (c *copier) peek(ctx context.Context, id replication.EntryID) (position, error) {
 	b, entries, err := c.run.cluster.peek(ctx, c.extract(id, 1))
 	if err == nil {
@@ -316,7 +317,7 @@ func (c *copier) markIncomplete(ctx context.Context, previous *stream) {
 	}
 }
 
-// tellLoss warns if the stream does not continue the previous record, which may be nil.
+// tellLoss warns if the stream does not continue the previous record. The parameter previous may be nil.
 func (c *copier) tellLoss(ctx context.Context, previous *stream) {
 	if previous == nil || previous.Unread {
 		return

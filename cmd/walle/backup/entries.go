@@ -24,8 +24,8 @@ import (
 const (
 	entriesMagic = "WALLEBK1"
 	entrySize    = 29
-	// fileBytes is the minimum size of a file's entries. Only the last file of a run or of an object.MaxPeriod is
-	// smaller.
+	// fileBytes is the minimum size of a file's entries. A file is smaller only if it is the last one of a run, or the
+	// last one of a period of object.MaxPeriod.
 	fileBytes = 64 << 20
 )
 
@@ -43,7 +43,7 @@ func newCompressor() (*zstd.Encoder, error) {
 	return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 }
 
-// newEntriesWriter begins a file. It uses zip until finish.
+// newEntriesWriter begins a file. The writer uses the given encoder until its method finish is called.
 func newEntriesWriter(zip *zstd.Encoder, before position) (*entriesWriter, error) {
 	w := &entriesWriter{zip: zip, before: before, last: before}
 	zip.Reset(&w.buf)

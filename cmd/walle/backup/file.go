@@ -115,7 +115,8 @@ func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replicatio
 	}
 }
 
-// decode passes the entries in data to use until that returns false, and checks them against the file's name.
+// decode calls the function use for each entry in data, until use returns false. It also checks the entries against
+// the file's name.
 func (f *file) decode(data []byte, use func(*replication.Entry) bool) error {
 	in, err := openEntries(data)
 	if err != nil {

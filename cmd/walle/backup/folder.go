@@ -212,13 +212,13 @@ func (d *folder) find(ctx context.Context, id replication.EntryID, last position
 	return positionOf(e), nil
 }
 
-// read calls use for each entry after base up to last. It first verifies each entry's checksum, and that the entry
-// follows the previous one. It skips abandoned entries.
+// read calls the function use for each entry in the range (base, last]. It first verifies each entry's checksum, and
+// that the entry follows the previous one. It skips abandoned entries.
 func (d *folder) read(ctx context.Context, base, last position, use func(*replication.Entry) error) error {
 	return d.readAcross(ctx, base, last, use, func(position) error { return nil })
 }
 
-// readAcross is read, and calls skip with the last entry of each abandoned range.
+// readAcross is like read, but also calls the function skip with the last entry of each abandoned range.
 func (d *folder) readAcross(ctx context.Context, base, last position, use func(*replication.Entry) error, skip func(end position) error) error {
 	files, err := d.cover(ctx, base, last)
 	if err != nil {

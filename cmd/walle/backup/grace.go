@@ -89,7 +89,8 @@ func (g *grace) save(ctx context.Context, p place.Place) error {
 	return p.Put(ctx, graceName, data)
 }
 
-// isRecoveredBetween reports whether now shows a recovery, of the catalog or of a stream, that previous does not.
+// isRecoveredBetween reports whether the new record shows a recovery, of the catalog or of a stream, that the previous
+// record does not show.
 func isRecoveredBetween(previous, now *record) bool {
 	// A recovery of the catalog skips many ids. A large number of ordinary changes also advances the ids, but gives
 	// the streams no new recovery point.

@@ -120,14 +120,14 @@ func (h *history) expect(names []recordName) (done func()) {
 	return h.place.Expect(files)
 }
 
-// expectBackward is like expect, for the record at index from and then all earlier ones.
+// expectBackward is like expect, for the record at the given index and then all earlier records.
 func (h *history) expectBackward(from int) (done func()) {
 	names := slices.Clone(h.records[:from+1])
 	slices.Reverse(names)
 	return h.expect(names)
 }
 
-// backward yields the record at index from, and then all earlier ones. It skips damaged records.
+// backward yields the record at the given index, and then all earlier records. It skips damaged records.
 func (h *history) backward(ctx context.Context, from int) iter.Seq2[*record, error] {
 	return func(yield func(*record, error) bool) {
 		defer h.expectBackward(from)()

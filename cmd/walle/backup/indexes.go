@@ -85,8 +85,9 @@ func (r *restore) renameIndex(ctx context.Context, j *job, twin string, parts st
 	return nil
 }
 
-// nameKeyAndCounter is nameIndexes for the key and the counter of a table. The counter lacks its name if the original has
-// that. Both lack theirs if ALTER TABLE has renamed an erased copy.
+// nameKeyAndCounter is like nameIndexes, for the key and the counter of a table. The counter lacks its usual name if
+// the original table's counter has that name. Both the key and the counter lack their usual names if ALTER TABLE has
+// renamed an erased copy.
 func (r *restore) nameKeyAndCounter(ctx context.Context, j *job) (err error) {
 	s := j.Schema
 	if !s.IsTable() || j.awaitsSwap() {
@@ -103,7 +104,8 @@ func (r *restore) nameKeyAndCounter(ctx context.Context, j *job) (err error) {
 	return err
 }
 
-// nameRelation gives a name to the index or the sequence that a query finds. Its parameters are the job's table and arg.
+// nameRelation gives a name to the index or the sequence that a query finds. The query's parameters are the job's
+// table and arg.
 func (r *restore) nameRelation(ctx context.Context, j *job, wanted, query, arg string) error {
 	rows, _ := r.cluster.Query(ctx, query, pgx.Identifier{"public", j.as}.Sanitize(), arg)
 	found, err := pgx.CollectRows(rows, pgx.RowTo[string])

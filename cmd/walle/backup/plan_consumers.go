@@ -67,7 +67,7 @@ func doubtAfterRecovery(jobs []*job) {
 	}
 }
 
-// at returns o without what it did after t.
+// at returns the consumer o as it was at time t, without its later progress.
 func (o consumer) at(t time.Time) consumer {
 	if o.Started.After(t) {
 		o.Unread = true

@@ -37,8 +37,8 @@ func (p *planner) earliest(ctx context.Context, j *job) (position, error) {
 	return j.Base, nil
 }
 
-// begin makes the job of a --stream start at entry from. If from is 0, begin only determines how far back the job
-// could start.
+// begin makes the job of a --stream start at the entry given by --from. If the parameter from is 0, begin only
+// determines how far back the job could start.
 func (p *planner) begin(ctx context.Context, j *job, from replication.EntryID) error {
 	base, err := p.earliest(ctx, j)
 	j.leftOut = span{base.ID, j.Base.ID}

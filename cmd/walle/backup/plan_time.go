@@ -173,7 +173,8 @@ func (p *planner) findEntries(ctx context.Context, j *job) error {
 	return nil
 }
 
-// recoveryBetween returns the lowest recovery point that after has and before lacks. Either may be nil.
+// recoveryBetween returns the lowest recovery point that the stream has in the later record but not in the earlier
+// one. Either argument may be nil.
 func recoveryBetween(before, after *stream) (point replication.EntryID, ok bool) {
 	known := len(cmp.Or(before, new(stream)).Recoveries)
 	if after == nil || len(after.Recoveries) <= known {

@@ -16,7 +16,7 @@ import (
 // A run that begins meanwhile is safe without a lock. It reads a newer catalog and later trim points than the pruning
 // run, so it needs no entry that is removed. For a run that began earlier see history.checkAlone.
 
-// pruneFor prunes after now has become the newest record.
+// pruneFor prunes the backup. The parameter now is the record that has just become the newest.
 func (r *run) pruneFor(ctx context.Context, now *record) error {
 	newest := len(r.history.records) - 1
 	expired := min(r.expired(now), newest)
@@ -38,9 +38,9 @@ func (r *run) pruneFor(ctx context.Context, now *record) error {
 	return r.shortenFiles(ctx, needed)
 }
 
-// makeRoom prunes when the disk is too full to write the record now. It prunes as if that record had been written. The
-// last existing record stays until the new one is written, even if it loses files, so that a backup always has a
-// record.
+// makeRoom prunes when the disk is too full to write the new record, which is the parameter now. It prunes as if that
+// record had been written. The last existing record stays until the new one is written, even if it loses files, so
+// that a backup always has a record.
 func (r *run) makeRoom(ctx context.Context, now *record) error {
 	all, expired := len(r.history.records), r.expired(now)
 	needed, err := r.needed(ctx, expired, all, now)
@@ -73,9 +73,9 @@ func (n need) shortens(f *file) bool {
 	return !f.lost && f.before.ID < n.base && f.last.ID > max(n.base, n.baseSoon)
 }
 
-// needed returns, for each stream, the entries that must be kept for the record now and for the records at indexes
-// [first, end). For streams that still exist, all later entries are kept too, because another run may have written
-// them.
+// needed returns, for each stream, the entries that must be kept for the new record (the parameter now) and for the
+// records at indexes [first, end). For streams that still exist, all later entries are kept too, because another run
+// may have written them.
 func (r *run) needed(ctx context.Context, first, end int, now *record) (map[streamKey]need, error) {
 	oldest := now.Began
 	if first < end {

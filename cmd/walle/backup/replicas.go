@@ -62,7 +62,7 @@ const (
 
 // awaitReplicas waits until all replicas of the wanted streams have all entries, except replicas on nodes that are
 // down. wanted maps each stream's name to its minimum number of replicas. If awaitReplicas has to wait, it names the
-// nodes that are down, and prints others, which is the error about the remaining streams or nil.
+// nodes that are down, and prints the parameter others, which is the error about the remaining streams and may be nil.
 func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int, others error) error {
 	r.bar.Clear()
 	bar := r.bar.Again()
@@ -99,7 +99,8 @@ func (r *restore) awaitReplicas(ctx context.Context, wanted map[string]int, othe
 	}
 }
 
-// nameDownNodes returns the names of the active nodes that are down. It prints them too, unless they equal told.
+// nameDownNodes returns the names of the active nodes that are down. It also prints the names, unless they equal the
+// parameter told, which holds the names that were printed before.
 func (r *restore) nameDownNodes(ctx context.Context, bar *terminal.Bar, told string) (names string) {
 	err := r.cluster.QueryRow(ctx, `SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM walle.nodes
 		WHERE state = 'active' AND NOT alive`).Scan(&names)

@@ -115,7 +115,7 @@ func (c *comparison) lackingEntries(ctx context.Context, from *cluster) (lacking
 	return lacking, nil
 }
 
-// lostEntry looks for a stream in lacking whose missing entry no recovery explains.
+// lostEntry looks among the given streams for one whose missing entry is not explained by a recovery.
 func (c *comparison) lostEntry(lacking []*stream) string {
 	for _, s := range lacking {
 		if !c.isRecovered(s) {
@@ -125,7 +125,8 @@ func (c *comparison) lostEntry(lacking []*stream) string {
 	return ""
 }
 
-// contradicts reports whether a read from the last saved entry on shows that the stream has never had that entry.
+// contradicts reports whether the stream has never had the last saved entry, judging by a read that starts at that
+// entry.
 func contradicts(saved *stream, b beginning, entries []replication.Entry) bool {
 	switch {
 	case b.term.RecoveredSince(saved.Term):

@@ -71,7 +71,8 @@ func (r *run) shorten(ctx context.Context, key streamKey, f *file, base replicat
 	return r.place.Remove(ctx, f.name)
 }
 
-// remainder returns the file by which a prune has replaced f since it was listed; fs.ErrNotExist if there is none.
+// remainder returns the file with which a prune has replaced f since f was listed. It returns fs.ErrNotExist if there
+// is no such file.
 func (f *file) remainder(ctx context.Context, p place.Place) (*file, error) {
 	listed, err := p.List(ctx, path.Dir(f.name)+"/")
 	for _, l := range listed {

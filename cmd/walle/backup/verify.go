@@ -197,7 +197,7 @@ func (s *versions) checkRanges(ctx context.Context, d *folder) (found []Damage, 
 	return found, nil
 }
 
-// endBelow returns the highest end of a file below id, at least floor.
+// endBelow returns the highest entry below id at which a file ends. The result is never less than floor.
 func (d *folder) endBelow(id, floor replication.EntryID) replication.EntryID {
 	if below := len(d.files) - len(d.from(id)); below > 0 {
 		return max(floor, d.files[below-1].last.ID)

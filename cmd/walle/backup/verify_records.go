@@ -109,7 +109,8 @@ func (all *recorded) add(r *record, isLast bool) {
 	}
 }
 
-// choose returns the streams that have had one of some names or ids; all if wanted is nil.
+// choose returns the streams that have ever had one of the wanted names or ids. It returns all streams if wanted is
+// nil.
 func (all *recorded) choose(wanted []string) ([]*versions, error) {
 	for _, w := range wanted {
 		if !slices.ContainsFunc(all.order, func(s *versions) bool { return s.is(w) }) {

@@ -124,7 +124,7 @@ func kindOf(name string) (kind, error) {
 	return kind{}, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(names, ", "))
 }
 
-// standard returns the loads of a run without named ones. They take about a minute.
+// standard returns the loads that run if the command line names none. They take about a minute.
 func standard(demo bool) []string {
 	var names []string
 	for _, k := range kinds() {

@@ -89,7 +89,7 @@ func (t *backupTurns) round(ctx context.Context, r *recorder) (round backupRound
 	return round, nil
 }
 
-// append measures the given number of appends while other runs, and counts them in r.
+// append measures the given number of appends while the work in the parameter other is running, and counts them in r.
 func (t *backupTurns) append(ctx context.Context, r *recorder, appends int64, other work) (measured, error) {
 	own := newRecorder(appends)
 	for _, w := range t.writers {

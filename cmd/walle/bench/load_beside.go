@@ -36,7 +36,7 @@ func (b beside) prepare(ctx context.Context, s *site, p params) (work, error) {
 	return alongside(open, other), nil
 }
 
-// alongside runs other for as long as main runs.
+// alongside combines two kinds of work. The second argument runs in the background for as long as the first one runs.
 func alongside(main, other work) work {
 	return func(ctx context.Context, r *recorder) error {
 		both, stop := context.WithCancel(ctx)
@@ -53,7 +53,8 @@ var companions = map[string]func(context.Context, *site, params) (work, error){
 	"scan": scanAll, "backup": backUp, "repair": backfill, "archive": archiveBacklog,
 }
 
-// backUp runs walle backup again and again. The first run copies a --backlog, the others what has been appended since.
+// backUp runs walle backup again and again. The first run copies a --backlog, and each later run copies what has been
+// appended since the previous one.
 func backUp(ctx context.Context, s *site, p params) (work, error) {
 	if _, err := s.backlog(ctx, p, func() {}); err != nil {
 		return nil, err
@@ -243,7 +244,7 @@ func (f *filling) watch(ctx context.Context) (took time.Duration, err error) {
 	return since(from), nil
 }
 
-// since returns the time since from; 0 if from is not set.
+// since returns the time that has passed since the given time, or 0 if that time is zero.
 func since(from time.Time) time.Duration {
 	if from.IsZero() {
 		return 0

@@ -20,7 +20,7 @@ const (
 	// eighth of a small machine. The wait counts as latency.
 	sustainedTick = time.Millisecond
 	// sustainedPeriod is the length of the first and the last part of a run, whose rates are compared. A short run
-	// uses less.
+	// uses shorter parts.
 	sustainedPeriod = time.Minute
 )
 

@@ -59,7 +59,8 @@ func (l jobs) prepare(ctx context.Context, s *site, p params) (work, error) {
 	}, nil
 }
 
-// filtered passes over a backlog with a new consumer in each round. One entry in a thousand matches, and so does the last.
+// filtered is a load that reads through a backlog with a new consumer in each round. The consumer's filter matches one
+// entry in a thousand, and also the last entry.
 type filtered struct{}
 
 func (filtered) prepare(ctx context.Context, s *site, p params) (work, error) {
@@ -168,7 +169,7 @@ type queue struct {
 	workers []*pgx.Conn
 }
 
-// queueKind is what a queue adds to the columns and the options of a plain one.
+// queueKind holds the columns and options that a kind of queue has in addition to those of a plain queue.
 type queueKind struct{ columns, stream, consumer string }
 
 var (

@@ -20,8 +20,8 @@ type pace struct {
 // pauseMost limits how long a pause delays the end of the load.
 const pauseMost = 100 * time.Millisecond
 
-// next waits until an operation is due. It returns that operation's number, and how many operations are due by now, up
-// to most. n is 0 if ctx ends first.
+// next waits until an operation is due. It returns that operation's number, and how many operations are due by now.
+// The parameter most limits that count. n is 0 if ctx ends first.
 func (p *pace) next(ctx context.Context, now func() time.Duration, most int) (first int64, n int) {
 	first = p.begun
 	if p.rate == 0 {

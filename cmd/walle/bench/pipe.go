@@ -122,8 +122,8 @@ func (p *pipe) lockstep(ctx context.Context) error {
 	return nil
 }
 
-// begin appends the frames of the operations that are due now, up to most. It appends none
-// if no more may begin.
+// begin appends the frames of the operations that are due now. The parameter most limits their number. It appends
+// nothing if no more operations may begin.
 func (p *pipe) begin(ctx context.Context, out []byte, most int) ([]byte, error) {
 	allowed := p.rec.take(min(most, p.batch))
 	if allowed == 0 {

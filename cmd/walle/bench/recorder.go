@@ -98,7 +98,7 @@ func newRecorder(count int64) *recorder {
 
 func (r *recorder) now() time.Duration { return time.Since(r.base) }
 
-// take reserves up to most operations, and returns how many may begin.
+// take reserves operations, and returns how many may begin. The parameter most limits their number.
 func (r *recorder) take(most int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -136,8 +136,8 @@ func (r *recorder) record(end time.Duration, ops ...op) {
 	}
 }
 
-// late records the latency so far of an operation that has not ended. It counts for
-// nothing else.
+// late records the latency so far of an operation that has not ended. The operation is left out of all other
+// statistics.
 func (r *recorder) late(end time.Duration, o op) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -254,7 +254,7 @@ type point struct {
 	Latency    float64 `json:"ms"`
 }
 
-// latency in milliseconds.
+// latency holds statistics of latencies, in milliseconds.
 type latency struct {
 	Mean  float64 `json:"mean"`
 	P25   float64 `json:"p25"`

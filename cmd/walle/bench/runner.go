@@ -34,8 +34,8 @@ type runner struct {
 	progress func(load string, warmUp bool, i interval)
 }
 
-// run runs a load until its time is over, its operations have ended, or ctx ends. After an
-// error the result has the measurements up to then.
+// run runs a load until its time is over, its operations have ended, or ctx ends. After an error the result has the
+// measurements that were made before the error.
 func (r *runner) run(ctx context.Context, sp spec) (result, error) {
 	p := sp.params
 	switch {

@@ -83,7 +83,7 @@ func timelineOf(samples []sample, nodes []string) timeline {
 	return l
 }
 
-// over combines a value of all nodes, for each time.
+// over combines the values of all nodes into one value for each time.
 func (l timeline) over(combine func(a, b float64) float64, value func(sample) *float64) []*float64 {
 	values := make([]*float64, len(l.times))
 	for _, s := range l.samples {

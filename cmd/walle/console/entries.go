@@ -14,7 +14,8 @@ import (
 const (
 	entriesPerPage  = 50
 	followedEntries = 300 // how many entries the live tail keeps on the screen
-	// A list shows the beginning of each value, and less with many columns. An opened entry shows more.
+	// A list shows only the beginning of each value, and shows less of it if there are many columns. An opened entry
+	// shows more.
 	previewBytes    = 512
 	previewRowBytes = 32 << 10
 	valueBytes      = 64 << 10

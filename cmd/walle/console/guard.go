@@ -69,7 +69,7 @@ func (g *guard) link() string {
 	return "http://" + g.address + "/login?token=" + g.token
 }
 
-// redeem reports whether token is the current one, and then replaces it.
+// redeem reports whether token is the current token. If so, it replaces the current token with a new one.
 func (g *guard) redeem(token string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -80,7 +80,8 @@ func (c *Console) render(w http.ResponseWriter, status int, name string, data an
 // params are the parameters of a page, which it passes on to its panels.
 type params struct{ url.Values }
 
-// Link returns a path with these parameters, changed by pairs of a name and a value. An empty value removes one.
+// Link returns a path with these parameters and the given changes. Each change is a pair of a name and a value. An
+// empty value removes the parameter.
 func (p params) Link(path string, changes ...string) string {
 	values := url.Values{}
 	for name := range p.Values {

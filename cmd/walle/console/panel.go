@@ -105,10 +105,11 @@ type problem struct {
 
 func (p *problem) Error() string { return p.Title }
 
-// MayLackMajority reports whether the cause may be that the node reaches no majority. Its own copy is then still readable.
+// MayLackMajority reports whether the cause may be that the node reaches no majority. In that case the node's own copy
+// is still readable.
 func (p *problem) MayLackMajority() bool { return p.TimedOut || p.Code == client.CannotConnectNow }
 
-// problemOf returns nil for nil.
+// problemOf converts an error to a problem. It returns nil if err is nil.
 func problemOf(err error) *problem {
 	if err == nil {
 		return nil

@@ -102,7 +102,7 @@ func (r *results) script(ctx context.Context, s *session, sql string) error {
 
 func setPart(number int) string { return fmt.Sprintf("SET %s = %d; ", partSetting, number) }
 
-// send runs a part, and notes what that has committed or rolled back.
+// send runs a part of the script, and notes which changes the part has committed or rolled back.
 func (run *scriptRun) send(ctx context.Context, p part) error {
 	conn, text := run.session.conn.PgConn(), p.text
 	if conn.TxStatus() == 'I' { // a rollback returns the setting to this value, even after a RESET ALL in the script

@@ -165,8 +165,9 @@ func (t *table) checkCondition(ctx context.Context, text string) error {
 	return err
 }
 
-// entryAt returns the first entry at or after a time if since is set, and otherwise the last entry at or before it. at
-// is an SQL expression. If there is no such entry, the id lies outside the stream.
+// entryAt finds an entry by a time, which the parameter at gives as an SQL expression. If since is set, it returns the
+// first entry at or after that time. Otherwise it returns the last entry at or before that time. If there is no such
+// entry, the id lies outside the stream.
 func (t *table) entryAt(ctx context.Context, at string, since bool) (id int64, err error) {
 	format, none := "appended_at <= %s ORDER BY entry_id DESC", int64(0)
 	if since {

@@ -17,7 +17,7 @@ const (
 
 const (
 	maxBacklog    = 8 << 20 // bytes without an outcome, beyond which Send blocks
-	entryOverhead = 128     // what an entry counts besides its data
+	entryOverhead = 128     // the bytes that an entry is charged in addition to its data
 )
 
 // Pending is an append whose outcome is not known yet.

@@ -40,7 +40,7 @@ type Client struct {
 	signsOfLife sync.Map // maps a node's address to the *atomic.Uint64 that its watchdogs share
 	sidings     sync.Map // maps the index of a host to its *siding
 	queries     *gate    // limits the queries that every replica or follower makes for itself
-	retries     *gate    // the same for queries that keep failing
+	retries     *gate    // like the gate queries, but for queries that keep failing
 
 	saving, loading snapshotLimit // separate limits, because a checkpoint may wait for an instance that is loading
 
@@ -48,7 +48,7 @@ type Client struct {
 	delays pace // how long recent late, or nearly late, answers have taken
 
 	nextWarning  atomic.Int64 // by now(); keeps a thousand retrying partitions from each logging a warning
-	nextStayNote atomic.Int64 // the same for claims that stay on a silent node
+	nextStayNote atomic.Int64 // like nextWarning, for claims that stay on a silent node
 
 	written, scanned positions
 

@@ -70,7 +70,7 @@ func survey(ctx context.Context, c *Client, partitions []*partition) error {
 	if err != nil {
 		return err
 	}
-	vacant := make(map[*partition]bool) // a map, so that each survey picks others
+	vacant := make(map[*partition]bool) // a map, so that each survey picks different partitions
 	for _, row := range rows[1:] {      // the first row is the result of readLocally
 		p, d := unseen[string(row[0])], descriptionOf(row)
 		if p == nil || d.recoveries != p.recoveries.Load() || (d.first != 0 && p.noteExtent(d.extent) != nil) {

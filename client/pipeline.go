@@ -20,7 +20,7 @@ type pipeline struct {
 	client *Client
 	stream stream
 
-	opened chan struct{} // closed when the next three are set
+	opened chan struct{} // closed when the next three fields are set
 	err    error
 	conn   *conn
 	layout layout
@@ -29,7 +29,7 @@ type pipeline struct {
 	prepared map[shape]string // names of the statements; the sender owns it
 
 	mu      sync.Mutex // guards what follows
-	unsent  []*batch   // each has a caller that waits
+	unsent  []*batch   // a caller is waiting for each of these batches
 	sent    []*batch   // sent and not answered, oldest first
 	retired bool
 }

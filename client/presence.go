@@ -29,7 +29,7 @@ type presence struct {
 	changed  func()                     // is called after each new roster
 	refused  func(lasted time.Duration) // is called for each announcement that is refused for lack of space
 
-	due    chan struct{} // the announcer should look now
+	due    chan struct{} // wakes the announcer to check for changes
 	asked  atomic.Bool   // another instance lacks this instance's list of streams
 	news   atomic.Bool   // announce the details at the next tick
 	lacks  atomic.Bool   // this instance lacks another instance's list of streams

@@ -285,7 +285,7 @@ func (g *reign) commitLocked(s *series, command []byte) (Position, error) {
 	m, err := g.replica.machine, error(nil)
 	reached := m.at
 	for _, part := range parts {
-		<-part.done // the end of the lease limits this
+		<-part.done // this wait ends with the lease at the latest
 		if err = part.err; err == nil {
 			reached = part.position
 		}

@@ -152,7 +152,7 @@ type nameReport struct {
 // upgrader is an instance's part in the upgrades of its service. While Upgrade runs anywhere, that instance announces so,
 // and each leader enables the names in its own log.
 type upgrader struct {
-	calls     atomic.Int32          // of Upgrade, on this instance
+	calls     atomic.Int32          // the number of running calls of Upgrade on this instance
 	requested atomic.Pointer[names] // the names that any live instance has requested
 	changed   event                 // requested has changed
 }

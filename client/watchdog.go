@@ -26,7 +26,7 @@ import (
 // Any data that the node sends on another connection of the client makes a probe unnecessary. So a hundred waiting
 // claims cost no more probes than one.
 type watchdog struct {
-	probeAfter  time.Duration // the receiving goroutine owns these five
+	probeAfter  time.Duration // the receiving goroutine owns the five fields of this block
 	patience    time.Duration
 	maxPatience time.Duration // the limit to which patience may grow
 	scout       *scout        // nil unless a lease depends on the connection

@@ -33,11 +33,11 @@ func newWindow(most int64) *window { return &window{most: most, limit: initialWi
 // windowShare is what one link has of a window.
 type windowShare struct {
 	window *window
-	wake   chan<- struct{} // is signalled when its turn has come
+	wake   chan<- struct{} // is signalled when the link's turn has come
 
 	used     int64
 	wanted   int64 // not zero while it waits
-	reserved int64 // what it wanted when its turn came; part of window.used
+	reserved int64 // the bytes that the link wanted when its turn came; part of window.used
 }
 
 // take reports whether the link may send a request now. If not, it gets in line.

@@ -28,7 +28,7 @@ type workPool struct {
 	receiver *conn      // if it is nil, no connection is idle
 
 	open, waiting atomic.Int32
-	changed       event // open has fallen, or waiting has risen
+	changed       event // the field open has decreased, or the field waiting has increased
 }
 
 const (

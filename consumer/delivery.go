@@ -22,7 +22,7 @@ type Delivery struct {
 	got replication.EntryID
 }
 
-// NewDelivery returns the Delivery of a reader that has got nothing yet.
+// NewDelivery returns the Delivery of a reader that has not received any entry yet.
 func NewDelivery(r *Reader) *Delivery { return &Delivery{reader: r} }
 
 // Through returns the highest id up to which every entry is acknowledged or delivered.
@@ -44,7 +44,7 @@ type Scan struct {
 	from     replication.EntryID
 }
 
-// Scan notes that a scan begins. from is the lower bound of its query.
+// Scan notes that a scan begins. The parameter from is the lower bound of the scan's query.
 func (d *Delivery) Scan(from replication.EntryID) Scan {
 	return Scan{delivery: d, startID: d.reader.at.StartID, from: from}
 }

@@ -29,11 +29,12 @@ func (s Service) Holders(stream replication.StreamID) []state.Desc {
 	return slices.DeleteFunc(all, func(d state.Desc) bool { return !d.Consumer.Hold })
 }
 
-// HoldsBelow returns the holds that need an entry below end, the earliest first. A lost reader holds nothing: see
-// state.Snapshot.NextNeeded.
+// HoldsBelow returns the holds that need an entry whose id is less than the parameter end. The earliest hold comes
+// first. A lost reader holds nothing: see state.Snapshot.NextNeeded.
 //
-// first is the first entry that the stream keeps. The caller must read it before this call reads the positions.
-// Otherwise a consumer could advance, another node could trim up to there, and the consumer would look lost.
+// The parameter first is the first entry that the stream keeps. The caller must read it before this call reads the
+// positions. Otherwise a consumer could advance, another node could trim up to there, and the consumer would look
+// lost.
 func (s Service) HoldsBelow(ctx context.Context, stream replication.StreamID, first, end replication.EntryID) []Hold {
 	holders := s.Holders(stream)
 	holds := make([]Hold, len(holders))

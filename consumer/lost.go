@@ -16,8 +16,8 @@ const askedAtOnce = 16
 // Victims are the consumers that had not finished all the entries that a trim has removed.
 type Victims struct {
 	Lost []state.Desc
-	// Unfinished are consumers with workers that can continue for now: each removed entry has already been delivered,
-	// or waits behind an entry of the same key that has.
+	// Unfinished lists the consumers with workers that can continue for now. For such a consumer, each removed entry
+	// has already been delivered, or waits behind a delivered entry of the same key.
 	Unfinished []state.Desc
 	Unknown    []state.Desc // their positions could not be read in time
 }

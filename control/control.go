@@ -35,7 +35,7 @@ type Config struct {
 	Links func() <-chan struct{}
 	// RetainEvery is the interval of retention; 0 is 3 minutes.
 	RetainEvery time.Duration
-	// Archive may be nil if the cluster never gets one.
+	// Archive may be nil if the cluster will never have an archive.
 	Archive      *archive.Service
 	ArchiveScale archiver.Scale
 	// Ask queries a node of another cluster. If Ask is nil, other clusters cannot be reached.

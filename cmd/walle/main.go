@@ -50,7 +50,7 @@ const (
 )
 
 func main() {
-	// These run a user's command, which must inherit the user's own umask.
+	// These commands run a user's program, which must inherit the user's own umask.
 	runners := []string{"lead", "work", lead.GuardName}
 	if len(os.Args) < 2 || !slices.Contains(runners, os.Args[1]) {
 		syscall.Umask(0o027 | syscall.Umask(0o077)) // other users must not read entries, nor copies of their files
@@ -59,8 +59,8 @@ func main() {
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// run executes a command line and returns the exit code. The first SIGINT or SIGTERM ends
-// the command cleanly, a second one at once.
+// run executes a command line and returns the exit code. The first SIGINT or SIGTERM ends the command cleanly, and a
+// second signal ends it at once.
 func run(args []string, stdout, stderr io.Writer) int {
 	ctx, stop := interrupt.Context()
 	defer stop()

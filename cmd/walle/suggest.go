@@ -37,7 +37,8 @@ func blameCommand(root *cobra.Command, args []string, err error) error {
 	return cmp.Or(knownCommand(group, group.Flags().Args()), err)
 }
 
-// withSubcommands makes a command that only groups others print its help, or suggest one of them.
+// withSubcommands sets up a command that only groups subcommands. That command then prints its help, or suggests a
+// subcommand.
 func withSubcommands(cmd *cobra.Command) *cobra.Command {
 	cmd.Args, cmd.RunE = knownCommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	return cmd

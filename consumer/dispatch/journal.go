@@ -44,7 +44,8 @@ const totalsInterval = 250 * time.Millisecond
 // from that clock.
 const clockInterval = time.Minute
 
-// record returns the next entry of the log, or nil if none is needed. called says whether the round has calls.
+// record returns the next entry of the log, or nil if none is needed. The parameter called says whether the round has
+// calls.
 func (j *journal) record(q *queue.Queue, called bool) []byte {
 	now := j.last
 	now.Entry, now.Backlog = q.Position(), q.Backlog()
@@ -97,8 +98,8 @@ func (j *journal) trim(ctx context.Context, log state.Desc) {
 	_, _ = j.seat.Engine.Trim(ctx, engine.TrimRequest{Stream: log.ID, Config: log.Config, First: first})
 }
 
-// fold rebuilds a consumer's queue by replaying its log, from the latest snapshot up to entry last. p is the progress
-// that entry last records.
+// fold rebuilds a consumer's queue by replaying its log, from the latest snapshot up to the given last entry. The
+// parameter p is the progress that is stored in that entry.
 func fold(
 	ctx context.Context, e *engine.Engine, p state.Progress, last replication.EntryID, limits queue.Limits,
 ) (*queue.Queue, error) {

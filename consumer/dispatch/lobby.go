@@ -28,7 +28,7 @@ func (l *lobby) ring() {
 	}
 }
 
-// wait reports whether the worker should ask again. It returns false at until, or when ctx ends.
+// wait reports whether the worker should ask again. It returns false when the given deadline passes, or when ctx ends.
 func (l *lobby) wait(ctx context.Context, until time.Time) bool {
 	over := time.NewTimer(min(time.Until(until), workerSilence/2)) // so that the roster keeps the worker
 	defer over.Stop()

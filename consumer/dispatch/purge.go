@@ -16,8 +16,9 @@ import (
 // are parked.
 var ErrTrimmedUnfinished = errors.New("trimmed entries are unfinished")
 
-// Purge trims a consumer's log, so that no record contains the key or the error of a stream entry below first. If
-// necessary, it asks the dispatcher to write a new snapshot. The state of the queue does not change.
+// Purge trims a consumer's log, so that no record contains the key or the error of a stream entry whose id is less
+// than the parameter first. If necessary, it asks the dispatcher to write a new snapshot. The state of the queue does
+// not change.
 func (s *Service) Purge(ctx context.Context, t Target, first replication.EntryID) error {
 	found, err := s.findQuotes(ctx, t.Log, first)
 	if err != nil || found.last == 0 {

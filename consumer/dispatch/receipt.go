@@ -16,7 +16,7 @@ import (
 //
 //	| token 8 | history 4 | checksum 4 |
 //
-// The checksum covers the consumer's id too. It is no secret: the token is what cannot be guessed.
+// The checksum covers the consumer's id too. The checksum is not a secret. Only the token cannot be guessed.
 type Receipt struct {
 	Entry   replication.EntryID
 	token   uint64

@@ -66,7 +66,7 @@ func (t *turn) take(ctx context.Context) error {
 
 func (t *turn) isFull() bool { return len(t.found) == t.search.Limit }
 
-// pass searches among entries that are not abandoned.
+// pass searches a run of entries that contains no abandoned entry.
 func (t *turn) pass(ctx context.Context, run state.Run) error {
 	stream := &t.reader.stream
 	req := keys.Request{Keys: [][]byte{[]byte(t.search.Key)},

@@ -121,7 +121,7 @@ func (s *source) release(ctx context.Context, n int) {
 	}
 }
 
-// note keeps the outcome of a read.
+// note records the outcome of a read.
 func (s *source) note(err error) {
 	e, _ := errors.AsType[*engine.Error](err)
 	switch kind := engine.KindOf(err); {

@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A queue is stalled if this node's workers receive nothing while the same entry stays deliverable. The node detects a
-// stall from the consumer's log and the stream. It does not ask the dispatcher, which may be the cause.
+// A queue is stalled if the workers on this node receive nothing while the same entry stays deliverable. The node
+// detects a stall from the consumer's log and the stream. It does not ask the dispatcher, which may be the cause.
 
 const (
 	lookEvery = 15 * time.Second
@@ -106,7 +106,7 @@ func (s *Service) Idle() map[replication.StreamID]time.Duration {
 	return idle
 }
 
-// Watch looks for queues that stand still, until ctx ends. The node runs it once.
+// Watch looks for stalled queues, until ctx ends. The node runs it once.
 func (s *Service) Watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		for _, log := range s.waits.unserved() {
@@ -145,7 +145,7 @@ func (s *Service) debtOf(ctx context.Context, id replication.StreamID) (debt, er
 	}
 	now := s.Engine.TimeOfDay(time.Now())
 	q.Now.Wall = now.UnixMicro()
-	q.Trim(bounds.First) // as the dispatcher's next round will
+	q.Trim(bounds.First) // the dispatcher's next round will do the same
 	owed := q.OwedItem(now.Sub(p.AckedAt))
 	if owed == 0 && !q.Full() {
 		owed, err = entryReader{s.Engine, stream, log.Consumer.Workers}.firstOwed(ctx, q, bounds)

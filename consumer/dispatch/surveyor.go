@@ -88,7 +88,7 @@ func (s *surveyor) collect(q *queue.Queue) {
 	}
 }
 
-// close gives up the survey that is under way.
+// close abandons the running survey.
 func (s *surveyor) close() {
 	if s.survey != nil {
 		s.stop()

@@ -33,7 +33,7 @@ const (
 	SkipTrimmed
 	countWorkers
 	load // loads the state from a backup
-	// CancelRunning is Cancel, also for entries in flight.
+	// CancelRunning is like Cancel, but also cancels entries that are in flight.
 	CancelRunning
 	// writeSnapshot makes the round's record a snapshot.
 	writeSnapshot
@@ -55,8 +55,8 @@ type call struct {
 	Settlement
 	worker queue.Worker
 	limit  int
-	// at is the stream's commit as the worker's node knows it. For giveBack it is instead the last entry that the
-	// worker keeps. For load it is the last entry for which the snapshot is valid.
+	// The field at is the stream's commit as the worker's node knows it. For giveBack it is instead the last entry
+	// that the worker keeps. For load it is the last entry for which the snapshot is valid.
 	at        state.Position
 	entries   []replication.EntryID
 	cancelled []queue.Entry

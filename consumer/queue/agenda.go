@@ -38,7 +38,7 @@ type agenda struct {
 	horizon   slot           // the slot of the last released entry; it only rises
 	stretches byID[*stretch] // keyed by stretch.name
 
-	// These follow from the stretches.
+	// The following fields are derived from the stretches.
 	byLeast    sorted[*stretch]
 	waiting    int
 	remembered int
@@ -51,7 +51,8 @@ type agenda struct {
 type stretch struct {
 	name        replication.EntryID // the first entry at the stretch's creation; it identifies the stretch
 	first, last replication.EntryID
-	// The number of scheduled entries, including cancelled ones. After cut it is an upper bound until the next Survey.
+	// The number of scheduled entries, including cancelled ones. After a call of agenda.cut, it is an upper bound
+	// until the next Survey.
 	waiting int
 	least   slot   // a lower bound for the slots of the waiting entries
 	soon    []slot // the lowest slots, in order; kept only in memory. If soon is empty, the stretch needs a Survey
@@ -101,7 +102,7 @@ func (a *agenda) edit(s *stretch, change func()) {
 	}
 }
 
-// reindex updates the indexes after a stretch has changed. former is the stretch's previous least slot.
+// reindex updates the indexes after a stretch has changed. The parameter former is the stretch's previous least slot.
 func (a *agenda) reindex(s *stretch, former slot) {
 	least := s.least
 	s.least = former
@@ -141,8 +142,8 @@ func (a *agenda) add(e slot, now int64) {
 	})
 }
 
-// affordable truncates soon to the number of slots that a stretch may remember. had is how many slots the stretch
-// remembered before, which are already counted in a.remembered.
+// affordable truncates the list soon to the number of slots that a stretch may remember. The parameter had is how many
+// slots the stretch remembered before, which are already counted in a.remembered.
 func (a *agenda) affordable(soon []slot, had int, now int64) []slot {
 	n := min(len(soon), max(a.limits.Soon, had+a.limits.Followers-a.remembered))
 	for n > a.limits.Soon && soon[n-1].due > now+soonMicros {

@@ -20,7 +20,7 @@ func (c *cancellations) add(id replication.EntryID) {
 	c.dirty = append(c.dirty, id)
 }
 
-// remove reports whether the entry was cancelled.
+// remove deletes an entry from the cancellations, and reports whether the entry was among them.
 func (c *cancellations) remove(id replication.EntryID) bool {
 	if !c.ids.Contains(id) {
 		return false

@@ -31,7 +31,7 @@ func (q *Queue) Unpark(ids []replication.EntryID) []replication.EntryID {
 	return ids
 }
 
-// AnyParked reports whether one of some entries is parked.
+// AnyParked reports whether any of the given entries is parked.
 func (q *Queue) AnyParked(ids []replication.EntryID) bool { return len(q.among(Parked, ids)) > 0 }
 
 // Hasten ends the delays of the delayed entries among ids, and returns their ids. It skips an entry that was never
@@ -77,8 +77,8 @@ func (q *Queue) trimmed(of ...Phase) (items []*Item) {
 	return items
 }
 
-// Trim tells the queue that its stream now begins at first. Trimmed entries that had failed or were delayed are
-// parked, so that they block only their own keys. Trim reports whether it has newly found trimmed entries that are
+// Trim tells the queue that its stream now begins at the given entry. Trimmed entries that had failed or were delayed
+// are parked, so that they block only their own keys. Trim reports whether it has newly found trimmed entries that are
 // parked.
 func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	if q.Position()+1 >= first {
@@ -95,8 +95,8 @@ func (q *Queue) Trim(first replication.EntryID) (found bool) {
 	return found
 }
 
-// IsAffectedByTrim reports whether a trim up to first removes a waiting entry, or a parked entry that Trim has not
-// reported yet.
+// IsAffectedByTrim reports whether a trim up to the given entry removes a waiting entry, or a parked entry that Trim
+// has not reported yet.
 func (q *Queue) IsAffectedByTrim(first replication.EntryID) bool {
 	return min(q.Needed(), q.first(Ready, Delayed)) < first || q.keepsParkedBelow(first)
 }

@@ -78,8 +78,8 @@ func (q *Queue) Repeat(token uint64) (batch []Delivery) {
 	return batch
 }
 
-// Return takes back those entries of a batch whose ids are above after. The worker has never seen them, so their
-// attempts do not count.
+// Return takes back those entries of a batch whose ids are greater than the parameter after. The worker has never seen
+// them, so their attempts do not count.
 func (q *Queue) Return(token uint64, after replication.EntryID) {
 	for _, it := range q.batchOf(token) {
 		if it.ID > after {

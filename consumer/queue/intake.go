@@ -14,8 +14,8 @@ type lane struct {
 	key     string
 	next    []replication.EntryID // the first waiting entries, in order
 	partial bool                  // more entries may be waiting than next lists
-	// behind counts the waiting entries, without the cancelled ones. In a partial lane it is only an estimate after a
-	// recovery, a trim, or a fold of records in the format of release 0.4.
+	// The field behind counts the waiting entries, without the cancelled ones. In a partial lane, the count is only an
+	// estimate after a recovery, a trim, or a fold of records in the format of release 0.4.
 	behind  int
 	givenUp replication.EntryID // the key's entries up to this id are done without a delivery
 	// searched is the id up to which searches have found no entry of the key. It is kept only in memory.
@@ -68,7 +68,7 @@ func (q *Queue) Pass(e Entry) {
 	}
 }
 
-// Admit is Pass for an entry that is to be delivered at once.
+// Admit is like Pass, for an entry that is to be delivered at once.
 func (q *Queue) Admit(key []byte) {
 	q.cursor++
 	head := q.byKey[string(key)]

@@ -23,7 +23,7 @@ func (q *Queue) Oldest() (id replication.EntryID, postponedTo int64) {
 	return id, postponedTo
 }
 
-// OwedItem returns the id of an Item that the dispatcher could deliver once the duration after has passed since the
+// OwedItem returns the id of an Item that the dispatcher could deliver once the given duration has passed since the
 // last record. It returns 0 if there is none.
 func (q *Queue) OwedItem(after time.Duration) replication.EntryID {
 	for it := range q.Items(Ready, Seeking, Delayed) {

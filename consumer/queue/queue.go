@@ -42,7 +42,7 @@ type Item struct {
 	Phase     Phase
 	Attempts  int
 	Worker    Worker        // of the last attempt
-	Error     string        // of the last attempt that failed
+	Error     string        // the error of the last attempt that failed
 	Since     int64         // the wall clock in µs when the Phase began; only for display
 	Wait      time.Duration // the length of the timeout or the delay
 	Cancelled bool          // the Item is InFlight, and will be done when that delivery ends
@@ -113,7 +113,7 @@ type Queue struct {
 	cancelled cancellations
 	kept      replication.EntryID // the first entry that is not known to be trimmed
 
-	// These follow from the items.
+	// The following fields are derived from the Items.
 	byKey     map[string]*Item // empty unless ordered
 	byPhase   [phases]byID[*Item]
 	untried   idSet         // the Items for which isUntried is true
@@ -214,7 +214,8 @@ func (q *Queue) Backlog() state.Backlog {
 	return b
 }
 
-// first returns the first entry that is in one of some phases, or else the one after the cursor.
+// first returns the first entry that is in one of the given phases. If there is none, it returns the entry after the
+// cursor.
 func (q *Queue) first(of ...Phase) replication.EntryID {
 	first := q.cursor + 1
 	for _, p := range of {
@@ -242,7 +243,8 @@ func (q *Queue) remove(it *Item) {
 	it.Phase = done
 }
 
-// size is what counts towards Limits.Bytes. Every Item has room for a short error.
+// size returns the number of bytes that the Item counts towards Limits.Bytes. A short error does not count, because
+// every Item has room for one.
 func (it *Item) size() int { return len(it.key) + max(0, len(it.Error)-errorShort) }
 
 func (it *Item) isReadyAgain() bool { return it.Phase == Ready && it.Attempts+it.timeouts > 0 }
@@ -293,7 +295,7 @@ func (q *Queue) unindex(it *Item) {
 	}
 }
 
-// move puts an Item into another phase. For InFlight and Delayed, the phase ends after wait.
+// move puts an Item into another phase. For InFlight and Delayed, the phase ends after the given duration.
 func (q *Queue) move(it *Item, to Phase, wait time.Duration) {
 	q.unindex(it)
 	it.Phase, it.Since, it.Wait, it.due = to, q.Now.Wall, wait, q.Now.Clock+wait

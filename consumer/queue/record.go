@@ -186,7 +186,7 @@ func decodeRecord(data []byte, extended bool) (r record, err error) {
 	return r, d.Err()
 }
 
-// QuotesBelow reports whether a record has the key or the error of an entry below first.
+// QuotesBelow reports whether a record has the key or the error of an entry whose id is less than the parameter first.
 func QuotesBelow(data []byte, extended bool, first replication.EntryID) (bool, error) {
 	r, err := decodeRecord(data, extended)
 	return slices.ContainsFunc(r.items, func(it *Item) bool { return it.ID < first && (it.key != "" || it.Error != "") }), err
@@ -252,7 +252,7 @@ func (it *Item) decode(d *codec.Decoder, extended bool) {
 	}
 }
 
-// Fold applies a record to a queue that has decided nothing yet. The first one must be a snapshot.
+// Fold applies a record to a queue that has decided nothing yet. The first record must be a snapshot.
 func (q *Queue) Fold(data []byte, extended bool) error {
 	r, err := decodeRecord(data, extended)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 )
 
 // Survey reads one stretch of the agenda again, to find the entries that wait in it. The caller reads the entries
-// From..To and passes each to Add. It may do so on another goroutine while the queue is in use.
+// From..To and passes each to Add. The caller may do so on another goroutine while the queue is in use.
 type Survey struct {
 	From, To replication.EntryID
 

@@ -25,8 +25,8 @@ const (
 // namedSession marks a Worker.Session that stands for a whole process. No session's pid has this bit.
 const namedSession = 1 << 31
 
-// SessionNamed returns the Worker.Session of all sessions that give their process this name. If the hashes of two
-// names collide, the only effect is that their processes get fewer suspects.
+// SessionNamed returns the Worker.Session of all sessions that use the given name for their process. If the hashes of
+// two names collide, the only effect is that their processes get fewer suspects.
 func SessionNamed(process string) uint32 { return crc32.ChecksumIEEE([]byte(process)) | namedSession }
 
 func (w Worker) isNamed() bool { return w.Session&namedSession != 0 }

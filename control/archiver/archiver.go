@@ -40,7 +40,8 @@ type Scale struct {
 	Tick        time.Duration // the unit of all intervals; 1 s
 	ObjectBytes int           // the size of a full object's entries, by Entry.Size; 16 MiB
 	FrameBytes  int           // the size of a frame within an object; object.FrameBytes
-	// Memory for the objects of all visits; room for four objects, and never for less than one.
+	// MemoryBytes is the memory for the objects of all visits. The default has room for four objects, and there is
+	// always room for at least one.
 	MemoryBytes int
 }
 
@@ -155,7 +156,8 @@ func (a *Archiver) checkStore(ctx context.Context) {
 	}
 }
 
-// isRecovering reports whether a stream is being recovered; if id is 0, whether a recovery has yet to read the records.
+// isRecovering reports whether a stream is being recovered. If id is 0, it reports whether a recovery has yet to read
+// the archive's records.
 func isRecovering(s *state.Snapshot, id replication.StreamID) bool {
 	if id == 0 {
 		_, waits := s.AwaitsRemaining()
@@ -254,8 +256,8 @@ func (a *Archiver) isDue(d state.Desc, plan *schedule) bool {
 	return now.Sub(plan.changed) >= standbyTicks*a.cfg.Tick
 }
 
-// isFirst reports whether this node is the first connected node in a list, after the list is rotated by turn places to
-// spread the work.
+// isFirst reports whether this node is the first connected node in a list, after the list is rotated to spread the
+// work. The parameter turn is the number of places by which it is rotated.
 func (a *Archiver) isFirst(nodes []replication.NodeID, turn uint64) bool {
 	turn %= uint64(len(nodes))
 	nodes = slices.Concat(nodes[turn:], nodes[:turn])

@@ -40,9 +40,9 @@ func (v *visit) move(ctx context.Context) error {
 	return v.commit(ctx, step)
 }
 
-// transfer copies a prefix of rest to the new location, and returns the last entry that it copied. If an object is
-// missing or damaged, transfer reads its entries from the members instead, since the cluster may be unable to repair
-// the old location.
+// transfer copies a prefix of the given span to the new location, and returns the last entry that it copied. If an
+// object is missing or damaged, transfer reads its entries from the members instead, since the cluster may be unable
+// to repair the old location.
 func (v *visit) transfer(ctx context.Context, rest object.Span, to *archive.Stream) (replication.EntryID, error) {
 	last, err := v.copyObjects(ctx, rest, to)
 	damage, ok := errors.AsType[*archive.DamageError](err)
@@ -59,7 +59,7 @@ func (v *visit) transfer(ctx context.Context, rest object.Span, to *archive.Stre
 	return end.ID, err
 }
 
-// copyObjects copies the first few objects that hold the entries in rest, and returns the last entry copied.
+// copyObjects copies the first few objects that hold the entries of the given span, and returns the last entry copied.
 func (v *visit) copyObjects(ctx context.Context, rest object.Span, to *archive.Stream) (replication.EntryID, error) {
 	m, err := v.cfg.Archive.ManifestStart(ctx, v.stream, rest, 2*objectsPerStep)
 	if err != nil {

@@ -72,8 +72,8 @@ func (v *visit) payer() payer {
 	return payer{stream: v.id}
 }
 
-// pacedRecord calls record, unless the pacer defers it. Each TRIM needs a new record, so without pacing a role could
-// cause any number of writes. A record for objects that this run has written is never deferred.
+// pacedRecord writes the stream's record, unless the pacer defers that write. Each TRIM needs a new record, so without
+// pacing a role could cause any number of writes. A record for objects that this run has written is never deferred.
 //
 // The role's other streams could use up its whole allowance, while evictions and moves wait for this record. Also, a
 // restore fails if the record lacks a trim whose objects are already deleted. So each stream may write an occasional

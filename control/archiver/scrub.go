@@ -71,8 +71,8 @@ func (v *visit) nextToScrub(ctx context.Context) (object.Span, error) {
 	return entries, err
 }
 
-// findDamage compares the store's listing of the entries in listed with the catalog. It also reads the object that
-// contains the entry sample.
+// findDamage compares the catalog with the store's listing of the objects in the given span. It also reads the object
+// that contains the entry whose id is the parameter sample.
 func (v *visit) findDamage(ctx context.Context, listed object.Span, sample replication.EntryID) error {
 	st := v.stream
 	m, suspects, err := v.cfg.Archive.Relist(ctx, st, listed)

@@ -77,8 +77,8 @@ func (v *visit) unarchived() object.Span {
 	return v.firstRun(max(x.Last.ID+1, x.First, v.local.First), v.local.Commit)
 }
 
-// lastDue returns the last entry that is due for upload, or 0 if none is. No object should begin after that entry.
-// small reports that the object will not be full.
+// lastDue returns the last entry that is due for upload, or 0 if none is. No object should begin after that entry. The
+// result small reports that the object will not be full.
 func (v *visit) lastDue(ctx context.Context) (due replication.EntryID, small bool, err error) {
 	rest, limit := v.unarchived(), v.stream.Local
 	if rest.First > rest.Last {
@@ -130,7 +130,7 @@ const (
 )
 
 // write uploads a prefix of entries as objects, and verifies them. prev is the checksum of the preceding object. No
-// object begins after entry due. write returns the objects' names and their last entry.
+// object begins after the entry whose id is the parameter due. write returns the objects' names and their last entry.
 func (v *visit) write(
 	ctx context.Context, entries object.Span, due replication.EntryID, prev uint64, divide division,
 ) (names []object.Name, last engine.Mark, err error) {

@@ -20,7 +20,7 @@ type visit struct {
 	id   replication.StreamID
 	plan *schedule // nil for a visit that only checks the archive
 
-	// These are set by look.
+	// The method look sets the following fields.
 	snapshot *state.Snapshot
 	stream   *archive.Stream // nil if no work can be done on the stream now
 	local    engine.Bounds
@@ -123,8 +123,9 @@ func (v *visit) putRecord(ctx context.Context) (_ archive.History, outline objec
 	return records.On(line), outline, err
 }
 
-// untilListed retries try for a while, as long as it reports that the store does not list a new object yet. After a
-// success it checks the archive again, because an unmounted directory also accepts files and lists them.
+// untilListed calls the given function repeatedly, for a limited time, as long as the function reports that the store
+// does not list a new object yet. After a success it checks the archive again, because an unmounted directory also
+// accepts files and lists them.
 func (a *Archiver) untilListed(ctx context.Context, st *archive.Stream, try func() error) error {
 	delay := backoff.Delay{Min: a.cfg.Tick / 8, Max: idleTicks * a.cfg.Tick}
 	for end := time.Now().Add(standbyTicks * a.cfg.Tick); ; {

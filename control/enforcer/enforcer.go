@@ -26,8 +26,8 @@ type Enforcer struct {
 }
 
 const (
-	// retryAfter is the least pause before a retry. The catalog's writer makes the first try, but every node retries: there
-	// may be no writer, or it may not reach the stream's members.
+	// retryAfter is the least pause before a retry. The catalog's writer makes the first attempt, but every node
+	// retries, because the catalog may have no writer, or its writer may not reach the stream's members.
 	retryAfter = time.Second
 	// retriesAtOnce limits the retries of one node. When a region returns with hundreds of pending changes, every node
 	// would ask about all of them at once, and that would keep the region's nodes from catching up with the catalog.

@@ -113,8 +113,8 @@ func (b *brake) measure(ctx context.Context, nodes []replication.NodeID, streams
 	}
 }
 
-// endangers reports whether a move to next could cost the stream's writer its lease. If no writer is known, it assumes
-// the stream's default lease, because a writer may arrive during the move.
+// endangers reports whether a move to the given members could cost the stream's writer its lease. If no writer is
+// known, it assumes the stream's default lease, because a writer may arrive during the move.
 func (b *brake) endangers(d *state.Desc, next []replication.NodeID) bool {
 	lease, nodes := cmp.Or(b.leases[d.ID].value, d.ClaimLease()), slices.Concat(d.Config.Members, next)
 	i := slices.IndexFunc(nodes, func(n replication.NodeID) bool { return stepsPerLease*b.steps[n].value > lease })

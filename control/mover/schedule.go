@@ -78,7 +78,7 @@ func (m *Mover) visitSoon(id replication.StreamID) {
 	}
 }
 
-// due returns the moves to visit now, and how long to wait for the next of the others.
+// due returns the moves to visit now, and the time until the next of the remaining moves is due.
 func (m *Mover) due() (due []*move, wait time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -11,8 +11,9 @@ import (
 // wait for the next visit: it moves the writer to each new configuration, and reverts the move if new members are lost.
 
 const (
-	// stallTimeout is how long the writer may wait for new members, and how often that is checked. It is not shorter,
-	// because a broken connection is restored within that time, and a revert could waste hours of copying.
+	// stallTimeout is how long the writer may wait for new members, and also the interval between checks for a stall.
+	// A shorter timeout would be harmful, because a broken connection is restored within that time, and a revert could
+	// waste hours of copying.
 	stallTimeout = 250 * time.Millisecond
 	// answerTimeout is how long the new members then have to answer.
 	answerTimeout = 500 * time.Millisecond

@@ -51,7 +51,7 @@ func shorten(holds []Hold) []Hold {
 
 const seeHealth = "Resolve what walle.health reports, and try again."
 
-// holdOf returns the hold for an error. failure says what could not be done.
+// holdOf returns the hold for an error. The parameter failure says what could not be done.
 func holdOf(failure string, err error) Hold {
 	switch h, isHold := errors.AsType[Hold](err); {
 	case isHold:

@@ -156,7 +156,7 @@ func (p *Purger) noteProgress(step string, bytesLeft uint64) {
 // ticket names a pass of a node.
 type ticket struct{ Process, Pass uint64 }
 
-// purgeCall asks a node to purge its files, or how far it is.
+// purgeCall asks a node to purge its files, or to report the progress of its purge.
 var purgeCall = rpc.Declare[request, answer]("purge", rpc.JSON, rpc.JSON)
 
 type request struct {

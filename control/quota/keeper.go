@@ -172,8 +172,8 @@ func (k *Keeper) isDue(s *state.Snapshot, role rights.OID) bool {
 	return (o.isOlder(s.Owned(role), busyPerStream) && o.appended.Swap(false)) || k.isOutdated(s, role)
 }
 
-// stored measures the roles that are due, and returns the sizes of all given roles. It waits for pause between two
-// calls to a node.
+// stored measures the roles that are due, and returns the sizes of all given roles. The parameter pause is the time
+// that it waits between two calls to a node.
 func (k *Keeper) stored(ctx context.Context, roles []*rights.Role, pause time.Duration,
 	due func(*state.Snapshot, rights.OID) bool) map[rights.OID]Size {
 	s := k.Catalog.Snapshot()

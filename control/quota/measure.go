@@ -23,10 +23,11 @@ type Size struct {
 // and the part that covers entries which are only in the archive.
 type IndexSize struct{ All, Counted int64 }
 
-// IndexSizer asks a node for the IndexSize of each of some streams. They are zero if it does not answer.
+// IndexSizer asks a node for the IndexSize of each given stream. The sizes are zero if the node does not answer.
 type IndexSizer func(context.Context, replication.NodeID, []state.Desc) []IndexSize
 
-// MeasureIndexes makes indexes count from now on. Only the SQL layer knows which files belong to an index.
+// MeasureIndexes makes later measurements include the sizes of indexes, which it gets from sizer. Only the SQL layer
+// knows which files belong to an index.
 func (k *Keeper) MeasureIndexes(sizer IndexSizer) { k.indexes.Store(&sizer) }
 
 // measurement is the size of one role's streams. It never changes once measure has returned it.

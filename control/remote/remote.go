@@ -120,7 +120,8 @@ type Status struct {
 }
 
 const (
-	// askEvery is how often another cluster is asked for its nodes, and askAgain how often while none answers.
+	// askEvery is how often another cluster is asked for its nodes. The interval askAgain applies instead while no
+	// node of that cluster answers.
 	askEvery = 10 * time.Second
 	askAgain = 2 * time.Second
 	// askTimeout is how long a node of another cluster may take to answer, with the round trips of a new connection.
@@ -302,8 +303,8 @@ func (cs *Clusters) Reach(ctx context.Context, name string) Status {
 	return cs.Status(name)
 }
 
-// NearestFirst returns nodes of another cluster in the order in which to offer them a client. Those at the same distance
-// are in random order.
+// NearestFirst returns nodes of another cluster in the order in which they should be tried for a client. Nodes at the
+// same distance are in random order.
 func (cs *Clusters) NearestFirst(nodes []state.Node) []state.Node {
 	self, _ := cs.cfg.Catalog.Snapshot().NodeByID(cs.cfg.Self)
 	nodes = slices.Clone(nodes)

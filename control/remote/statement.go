@@ -18,8 +18,8 @@ const (
 	addressMax   = 255 // bytes
 )
 
-// Create gives another cluster a name. With connect it asks the nodes at the addresses first,
-// and returns an error if none answers.
+// Create gives another cluster a name. If connect is set, it asks the nodes at the addresses first, and returns an
+// error if none answers.
 func (cs *Clusters) Create(ctx context.Context, to state.Cluster, connect bool) error {
 	if err := state.CheckName(to.Name); err != nil {
 		return err

@@ -10,12 +10,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// firstWithin returns the first entry that one of the limits of d keeps; 0 if it keeps all.
+// firstWithin returns the first entry that is kept under the given limit of d. It returns 0 if that limit keeps all
+// entries.
 //
 // As long as a stream uses the archive, a size limit counts only the size of the archived objects. An entry can take
 // many times as much space on a disk. If the two measures were mixed, a few new entries could make the limit delete
 // much of the archived history. Entries that wait for their upload do not count yet. Once archiving is stopped, new
-// ones count with the size that their objects would have.
+// entries count with the size that their objects would have.
 func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Retention, how precision) (replication.EntryID, error) {
 	switch {
 	case limit.Bytes > 0 && !d.Extent().Empty():

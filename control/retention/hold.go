@@ -30,7 +30,7 @@ func holdersOf(s *state.Snapshot, stream replication.StreamID) holders {
 	return found
 }
 
-// among reports whether every consumer in h is also in others, with no restart in between.
+// among reports whether every consumer in h is also in the given set of holders, and was not restarted in between.
 func (h holders) among(others holders) bool {
 	for start := range h {
 		if _, ok := others[start]; !ok {

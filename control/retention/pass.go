@@ -60,8 +60,8 @@ func (t *Trimmer) diskLow() bool {
 	return space.Free < 2*space.Reserve
 }
 
-// nextPass makes the pass after last. It takes the streams in the order of their ids, so that a file which
-// neighbouring streams share is freed all at once.
+// nextPass makes the pass that follows the given one. It takes the streams in the order of their ids, so that a file
+// which neighbouring streams share is freed all at once.
 //
 // Usually only the first live member trims a stream, because the others would repeat its work. But that member's
 // replica may be damaged, so the others also trim a stream whose first entry has not moved since their last pass. A

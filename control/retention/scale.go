@@ -36,7 +36,7 @@ type weight struct {
 }
 
 // weigh returns the size that the unarchived entries of d would have as objects. To save work, it returns 0 if their
-// size on disk is at most harmless, and it stops counting once the size reaches enough.
+// size on disk does not exceed the parameter harmless. It stops counting once the size reaches the parameter enough.
 func (s *scale) weigh(ctx context.Context, d state.Desc, harmless, enough int64) (int64, error) {
 	known, _ := s.engine.Known(d.ID)
 	w := weight{last: d.Extent().Last.Position}
@@ -60,7 +60,8 @@ func (s *scale) weigh(ctx context.Context, d state.Desc, harmless, enough int64)
 	return w.bytes, nil
 }
 
-// weighFrame returns the size of one frame of the entries after before, and its last entry.
+// weighFrame compresses one frame of the entries that follow the given position. It returns the frame's size and its
+// last entry.
 func (s *scale) weighFrame(ctx context.Context, run engine.ReadRequest, before replication.Position) (int64, replication.Position, error) {
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()

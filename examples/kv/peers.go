@@ -19,7 +19,7 @@ import (
 // flushTimeout keeps a home that hangs from holding up the checkpoints of other partitions.
 const flushTimeout = 10 * time.Second
 
-// checkpoint needs no reference, since every instance knows the homes. While one is down, the log is not trimmed.
+// checkpoint needs no reference, since every instance knows the homes. While a home is down, the log is not trimmed.
 func (p *partition) checkpoint(ctx context.Context, at client.Position) (client.Position, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
@@ -54,7 +54,7 @@ func (p *partition) fetch(ctx context.Context, at client.Position, _ []byte) (th
 	return theirs, err
 }
 
-// copy sends the position and the data of one moment.
+// copy sends the position and the data, both as of the same moment.
 func (p *partition) copy(w http.ResponseWriter, _ *http.Request) {
 	moment := p.store.db.NewSnapshot()
 	defer moment.Close()

@@ -121,7 +121,8 @@ func renew(conn *pgx.Conn, deadline time.Time) (time.Time, error) {
 	return sent.Add(time.Duration(validMs) * time.Millisecond), err
 }
 
-// appendRows sends the numbers after last in a pipeline. Each row names its entry, so none can follow one that has failed.
+// appendRows sends the numbers that follow the parameter last, in a pipeline. Each row names its entry id, so no row
+// can be appended after a row that has failed.
 func appendRows(conn *pgx.Conn, deadline time.Time, tail, last int64) error {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()

@@ -58,7 +58,8 @@ func openPool(config *pgxpool.Config) (pool *pgxpool.Pool, err error) {
 	return pgxpool.NewWithConfig(context.Background(), config)
 }
 
-// exec has a deadline for a node that is frozen. It is longer than append_timeout, so that the pool sees the node's error.
+// exec runs a statement with a deadline, in case the node is frozen. The deadline is longer than append_timeout, so
+// that the pool sees the node's error.
 func exec(pool *pgxpool.Pool, sql string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()

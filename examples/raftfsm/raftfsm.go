@@ -16,7 +16,8 @@ import (
 // State adapts an empty FSM for Replicate. A command's Index is its entry_id plus lastIndex, which must be the same on
 // all instances: 0 for a new service, or the index of the Raft snapshot that was imported.
 //
-// names are those that you pass to Call. The FSM gets the data of each. Add a name whenever it learns a new kind of command.
+// The parameter names lists the command names that you pass to Call. The FSM gets the data of each such command. Add a
+// name whenever the FSM learns a new kind of command.
 func State(fsm raft.FSM, lastIndex uint64, names ...string) client.State {
 	commands := map[string]func(client.Command) (any, error){}
 	for _, name := range names {

@@ -43,7 +43,7 @@ func (db *database) update(ctx context.Context, fn func(*sqlite3.Conn) error) er
 	})
 }
 
-// view runs fn on the local file, on any instance. It sees whole transactions, but perhaps not the latest ones, unless
+// view runs fn on the local file, on any instance. It sees whole transactions, but it may miss the latest ones unless
 // you call replica.Sync first.
 func (db *database) view(ctx context.Context, fn func(*sqlite3.Conn) error) error {
 	db.cache.mu.RLock()

@@ -90,7 +90,7 @@ func decodeDraft(command []byte) (*draft, error) {
 	return d, nil
 }
 
-// writeTo makes the draft's changes to a file.
+// writeTo applies the draft's changes to a file.
 func (d *draft) writeTo(file *os.File) error {
 	for offset, page := range d.pages {
 		if _, err := file.WriteAt(page, offset); err != nil {

@@ -46,7 +46,8 @@ func (s State) NewestBackup() int64 {
 	return s.Backups[len(s.Backups)-1].WAL.Last
 }
 
-// Usable returns the backups whose entries are all within data and wal, the ranges that the two streams keep.
+// Usable returns the backups whose entries are all still kept. The parameters data and wal are the ranges that the two
+// streams keep.
 func Usable(backups []Backup, data, wal Range) []Backup {
 	return slices.DeleteFunc(slices.Clone(backups), func(b Backup) bool {
 		return !data.contains(b.Data) || !wal.contains(b.WAL)
@@ -67,9 +68,10 @@ func Covers(backups []Backup, horizon time.Time) bool {
 	return len(backups) > 0 && !backups[0].Time.After(horizon)
 }
 
-// RetryAt returns when the next backup may begin after interrupted uploads, whose entries date from first to last.
-// Each interrupted upload takes space, and may be what brought its primary down. So the delay equals the time for
-// which uploads have been failing, up to limit. The delay thus doubles with each failure, even across failovers.
+// RetryAt returns when the next backup may begin after interrupted uploads, whose entries were appended between the
+// two given times. Each interrupted upload takes space, and may be what brought its primary down. So the delay equals
+// the time for which uploads have been failing, up to limit. The delay thus doubles with each failure, even across
+// failovers.
 func RetryAt(first, last time.Time, limit time.Duration) time.Time {
 	return last.Add(min(last.Sub(first), limit))
 }

@@ -21,7 +21,8 @@ type Directory struct {
 	End        wal.Position // the end of its last intact record; zero if none was found
 	LastCommit wal.Position // no commit record ends after this
 	Matches    bool         // the WAL just before Common is in both the directory and the stream, and is the same
-	// What the WAL of its newest timeline shows; zero if the seal or the stream vouches for all its WAL.
+	// Past is what the WAL of the directory's newest timeline shows about the servers that wrote it. Past is zero if
+	// the seal or the stream vouches for all WAL of the directory.
 	Past wal.Past
 }
 
@@ -118,9 +119,9 @@ func reconcile(s State, d Directory) Step {
 	return Rewind
 }
 
-// Readable fails unless a directory may answer reads while the stream cannot be reached (P3). known is the last
-// state that its supervisor has seen, and led is the last timeline to which its server was promoted. With
-// unconfirmed, the server may show commits that a failover can still undo.
+// Readable fails unless a directory may answer reads while the stream cannot be reached (P3). The parameter known is
+// the last state that the directory's supervisor has seen. The parameter led is the last timeline to which the
+// directory's server was promoted. If unconfirmed is set, the server may show commits that a failover can still undo.
 func Readable(known State, d Directory, led wal.Timeline, unconfirmed bool) error {
 	common := Common(known, d)
 	ownWAL := d.WasPrimary || d.History.Last().Timeline == led
@@ -133,7 +134,7 @@ func Readable(known State, d Directory, led wal.Timeline, unconfirmed bool) erro
 	return nil
 }
 
-// StaleSlots reports whether a server's logical slots could skip changes, given led, the last timeline on which
-// the server was the primary. A later primary does not know those slots, so it vacuums catalog rows that they
+// StaleSlots reports whether a server's logical slots could skip changes. The parameter led is the last timeline on
+// which the server was the primary. A later primary does not know those slots, so it vacuums catalog rows that they
 // need. From version 16 on, PostgreSQL detects this itself.
 func StaleSlots(s State, led wal.Timeline) bool { return s.Major < 16 && s.Timeline() > led }

@@ -32,8 +32,8 @@ type Keeper struct {
 // KeeperGrace is how long a keeper's periods still apply after that server has gone away. The primary warns meanwhile.
 const KeeperGrace = 7 * 24 * time.Hour
 
-// Next returns who should be the keeper now. me is the server that holds the claim, and running has the current
-// periods of the running servers, by name.
+// Next returns who should be the keeper now. The parameter me is the server that holds the claim, and the map running
+// has the current periods of the running servers, by name.
 func (k Keeper) Next(me Keeper, running map[string]Periods, archived bool, now time.Time) Keeper {
 	if k.Name == "" || k.Name == me.Name {
 		return me

@@ -48,7 +48,7 @@ func (me Standby) Obstacle(s State) Obstacle {
 }
 
 // Overtaken reports whether a standby whose replay is taking long should give up the claim to one that has replayed
-// more. others has only the standbys that are ready.
+// more. The parameter others lists only the standbys that are ready.
 func Overtaken(s State, me Standby, others []Standby) bool {
 	ahead := func(other Standby) bool { return other.Replayed > me.Replayed && s.Admits(other.Name) }
 	return s.Successor != me.Name && slices.ContainsFunc(others, ahead)
@@ -90,8 +90,8 @@ func preferred(s State, me Standby, others []Standby) (names []string) {
 	return names
 }
 
-// CaughtUp reports whether a standby has replayed every whole record in the stream (P4). lengthAt returns the length
-// of the record that begins at a position.
+// CaughtUp reports whether a standby has replayed every whole record in the stream (P4). The function lengthAt returns
+// the length of the record that begins at a position.
 func CaughtUp(s State, replayed wal.Position, lengthAt func(wal.Position) (uint32, error)) (bool, error) {
 	next := s.SegmentSize.SkipHeader(replayed)
 	switch {

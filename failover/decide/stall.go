@@ -5,7 +5,8 @@ import "github.com/walle-log/walle/failover/wal"
 // Replay is one observation of a standby's replay, called a look. The supervisor takes one each second.
 type Replay struct {
 	Position wal.Position
-	// The replay has not moved since the previous look, and is not at the stream's last whole record.
+	// Stands means that the replay has not moved since the previous look, and is not at the stream's last whole
+	// record.
 	Stands         bool
 	AtEnd          bool  // the replay has not moved, and is at the stream's last whole record
 	Busy           bool  // the replay is paused, or waits for something other than WAL

@@ -81,9 +81,9 @@ func (s State) Reserve() State {
 	return s
 }
 
-// Branch returns the state after a promotion. replayed is the end of the stream's last whole record, and written
-// is the history that the promoted server has written. It fails unless the new timeline begins exactly at replayed
-// (P4).
+// Branch returns the state after a promotion. The parameter replayed is the end of the stream's last whole record, and
+// the parameter written is the history that the promoted server has written. Branch fails unless the new timeline
+// begins exactly at the end of that record (P4).
 func (s State) Branch(replayed wal.Position, written wal.History) (State, error) {
 	want := append(slices.Clone(s.History), wal.Branch{Timeline: s.Reserved, Begin: replayed})
 	if s.Reserved <= s.Timeline() || !slices.Equal(written, want) {
@@ -93,8 +93,9 @@ func (s State) Branch(replayed wal.Position, written wal.History) (State, error)
 	return s, nil
 }
 
-// Continue returns the part of an entry's WAL that a reader at position next needs. It leaves out any WAL beyond
-// the end of the entry's timeline. Such WAL is the beginning of a record that was never completed.
+// Continue returns the part of an entry's WAL that a reader needs, given the next position that it will read. It
+// leaves out any WAL beyond the end of the entry's timeline. Such WAL is the beginning of a record that was never
+// completed.
 func Continue(h wal.History, next wal.Position, t wal.Timeline, start wal.Position, data []byte) ([]byte, error) {
 	end := start + wal.Position(len(data))
 	if branch, ended := h.After(t); ended {

@@ -117,7 +117,7 @@ UNION ALL
 SELECT 'pg_ident.conf', string_agg((map_name, sys_name, pg_username)::text, ''), 0 FROM pg_ident_file_mappings
 ORDER BY 3`
 
-// ofMachine are the settings that are meant to differ between servers.
+// ofMachine lists the settings that belong to one machine, and so are meant to differ between servers.
 const ofMachine = "listen_addresses port unix_socket_directories cluster_name data_directory config_file hba_file ident_file " +
 	"external_pid_file ssl_cert_file ssl_key_file"
 

@@ -61,7 +61,7 @@ func (in *Instance) ConnectTo(ctx context.Context, address string) (*pgconn.PgCo
 // spareDatabase is used while the database postgres is missing or closed.
 const spareDatabase = "template1"
 
-// login opens an ordinary session. It returns spareDatabase if it had to use that, and otherwise "".
+// login opens an ordinary session. It returns spareDatabase if it had to use that database, and otherwise "".
 func (in *Instance) login(ctx context.Context, connString string, params map[string]string) (*pgconn.PgConn, string, error) {
 	conn, err := in.connect(ctx, connString, params)
 	if !HasCode(err, "3D000", "55000") {

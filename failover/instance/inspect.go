@@ -23,7 +23,7 @@ func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
 	return in.inspect(ctx, d)
 }
 
-// InspectFiles is Inspect for a directory that is about to be adopted, whatever its Membership says.
+// InspectFiles is like Inspect, but ignores the Membership. It is for a directory that is about to be adopted.
 func (in *Instance) InspectFiles(ctx context.Context) (decide.Directory, error) {
 	m, _ := in.Membership()
 	if m.Invalid && m.Seal != decide.Sealed && !in.Traces(ctx, m).Altered() {

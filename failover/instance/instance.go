@@ -25,7 +25,7 @@ type Config struct {
 	Port          int
 	Settings      []string // name=value
 	Superuser     string
-	Password      func() string // returns the current one, or "" if there is none
+	Password      func() string // returns the current password, or "" if there is none
 	RewindOptions string        // libpq's keywords, for connections to other servers
 	Guard         []string      // a command that calls Guard with the process id that is appended to it
 	Output        io.Writer     // gets the server's log
@@ -114,8 +114,8 @@ type Membership struct {
 	Seen    client.Position // an entry that the stream had
 	Invalid bool            // the directory has to be replaced
 
-	// ReplacedAt identifies the base backup that was the newest when a directory was last given up because it
-	// rejected the stream's WAL. Cloning that backup again would only fill the disk.
+	// ReplacedAt identifies the base backup that was the newest when the supervisor last gave up a directory because
+	// its server rejected the stream's WAL. Cloning that backup again would only fill the disk.
 	ReplacedAt int64 `json:",omitempty"`
 
 	Seal     decide.Seal  `json:",omitempty"`
@@ -166,8 +166,8 @@ type Refusal struct{ error }
 // Unwrap returns the reason.
 func (r Refusal) Unwrap() error { return r.error }
 
-// Refuse returns a Refusal that says why the data directory cannot be used. If why is the error of a program that
-// was killed, it says nothing about the directory, and is returned unchanged.
+// Refuse returns a Refusal that says why the data directory cannot be used. If the given error comes from a program
+// that was killed, it says nothing about the directory, and Refuse returns it unchanged.
 func (in *Instance) Refuse(why error) error {
 	if exit, ok := errors.AsType[*exec.ExitError](why); ok && !exit.Exited() {
 		return why

@@ -22,7 +22,7 @@ var limitLabels = map[string]string{
 // limits has a value for each of these settings.
 type limits map[string]int
 
-// above returns, as name=value, those limits that exceed the others.
+// above returns, as name=value, each limit in l that is higher than the same limit in the argument.
 func (l limits) above(others limits) (settings []string) {
 	for _, name := range slices.Sorted(maps.Keys(l)) {
 		if l[name] > others[name] {

@@ -149,8 +149,8 @@ func (in *Instance) SupplyConfig() (names []string, err error) {
 	return names, err
 }
 
-// Rewind undoes the changes that the primary lacks. primary is a session on it, which was opened at address. After an
-// error the directory is unusable.
+// Rewind undoes the changes that the primary lacks. The parameter primary is a session on the primary, which was
+// opened at the given address. After an error the directory is unusable.
 func (in *Instance) Rewind(ctx context.Context, address string, primary *pgconn.PgConn) error {
 	source, err := in.sameServer(ctx, address, primary)
 	if err != nil {

@@ -202,8 +202,8 @@ func (s *Server) Promoted(ctx context.Context) bool {
 	return err == nil && !standby
 }
 
-// Hangs reports whether the server leaves a new connection unanswered for the time patience, or has stopped
-// answering in the supervisor's session. A lock causes neither symptom.
+// Hangs reports whether the server leaves a new connection unanswered for the given duration, or has stopped answering
+// in the supervisor's session. A lock causes neither symptom.
 func (s *Server) Hangs(ctx context.Context, patience time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

@@ -17,7 +17,7 @@ func required(standbyName, feed string) []string {
 	return []string{
 		"synchronous_standby_names=" + standbyName,
 		"synchronous_commit=on",
-		"restart_after_crash=off", // it would show commits that the stream lacks (P3)
+		"restart_after_crash=off", // a restarted server would show commits that the stream lacks (P3)
 		"max_slot_wal_keep_size=-1",
 		"fsync=on",
 		"full_page_writes=on", // pg_rewind needs this setting and the next one

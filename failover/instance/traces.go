@@ -56,7 +56,7 @@ func (in *Instance) forgetOtherStart() error {
 	return remove(in.path(optionsFile))
 }
 
-// Traces shows who has last used the directory. The directory may be incomplete, or in use.
+// Traces reports who has last used the directory. The directory may be incomplete, or in use.
 func (in *Instance) Traces(ctx context.Context, m Membership) decide.Traces {
 	if in.Empty() {
 		return decide.Traces{}

@@ -30,7 +30,8 @@ func (w WAL) Full() bool {
 	return syscall.Statfs(w.dir, &disk) == nil && uint64(disk.Bavail)*uint64(disk.Bsize) < 2*uint64(w.size)
 }
 
-// Read returns WAL from one segment, up to position to or the segment's end. It fails with io.EOF if that is missing.
+// Read returns WAL from one segment. The result ends at the requested end position or at the end of the segment,
+// whichever comes first. Read fails with io.EOF if that WAL is missing.
 func (w WAL) Read(h wal.History, from, to wal.Position) ([]byte, error) {
 	data := make([]byte, min(to, w.size.RoundUp(from+1))-from)
 	_, err := segments{w, h}.ReadAt(data, int64(from))
@@ -115,8 +116,8 @@ func (w WAL) History(t wal.Timeline) (wal.History, error) {
 	return wal.ParseHistory(t, file)
 }
 
-// SetHistory makes sure that history files exist for exactly the timelines up to last, so that a promotion takes
-// the next number.
+// SetHistory makes sure that history files exist for exactly the timelines up to the given last one, so that a
+// promotion takes the next number.
 func (w WAL) SetHistory(h wal.History, last wal.Timeline) error {
 	files, err := w.files()
 	if err != nil {

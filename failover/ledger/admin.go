@@ -24,7 +24,8 @@ type Admin struct {
 // ErrRetention means that the ledger or its backups have a retention.
 var ErrRetention = errors.New("has a retention, which could delete the only base backup or its WAL")
 
-// CheckRetention returns ErrRetention, nil, or the reason why the cluster cannot tell.
+// CheckRetention returns ErrRetention if one of the streams has a retention, and nil if neither has. Any other error
+// says why the cluster cannot tell.
 func (a Admin) CheckRetention(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -120,9 +121,9 @@ func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
 	return aside, err
 }
 
-// replaceStream renames a stream to aside, and creates an empty one with the same options. The new stream gets a
-// service only if the old one has one, because a server of release 0.11 may be about to use the new stream. The
-// column service is read through JSON, because the nodes of that release lack it.
+// replaceStream gives a stream the name in the parameter aside, and creates an empty one with the same options. The
+// new stream gets a service only if the old one has one, because a server of release 0.11 may be about to use the new
+// stream. The column service is read through JSON, because the nodes of that release lack it.
 func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) error {
 	var options string
 	var service *string

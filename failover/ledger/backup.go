@@ -80,8 +80,8 @@ func (l *Ledger) Backups(ctx context.Context, s decide.State) ([]decide.Backup, 
 	return decide.Usable(s.Backups, data, log), err
 }
 
-// lists yields the usable backups of state s, and then those of earlier states, because each state lists only the
-// recent backups.
+// lists returns an iterator. It yields the usable backups of state s, and then those of earlier states, because each
+// state lists only the recent backups.
 func (l *Ledger) lists(ctx context.Context, s decide.State) iter.Seq2[[]decide.Backup, error] {
 	return func(yield func([]decide.Backup, error) bool) {
 		var err error

@@ -136,8 +136,9 @@ func (l *Ledger) get(ctx context.Context, id int64) (entry, error) {
 	return decode(l.name, stored)
 }
 
-// search returns the first kept entry for which reached is true, or else last. It works backwards in growing steps
-// before it bisects, because most searches end near the tail, and old entries may be slow to read.
+// search returns the first kept entry for which the function reached returns true. If there is none, it returns the
+// last entry. It works backwards in growing steps before it bisects, because most searches end near the tail, and old
+// entries may be slow to read.
 func (l *Ledger) search(ctx context.Context, last entry, reached func(entry) bool) (entry, error) {
 	found := last
 	for low, step := int64(1), int64(1); low < found.stored.Entry; step = min(8*step, last.stored.Entry) {
@@ -155,9 +156,9 @@ func (l *Ledger) search(ctx context.Context, last entry, reached func(entry) boo
 	return found, nil
 }
 
-// Until returns a view of the ledger that ends with the last entry appended by time t, and the backups from which
-// that view can be restored. A zero t includes all entries. now is used to recognize entries that are dated in the
-// future.
+// Until returns a view of the ledger that ends with the last entry appended by time t, and the backups from which that
+// view can be restored. A zero t includes all entries. The parameter now is used to recognize entries that are dated
+// in the future.
 func (l *Ledger) Until(ctx context.Context, t, now time.Time) (*Ledger, []decide.Backup, error) {
 	s, last, err := l.load(ctx)
 	if err != nil {

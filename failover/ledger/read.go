@@ -63,7 +63,7 @@ func (l *Ledger) find(ctx context.Context, h wal.History, last entry, p wal.Posi
 	return l.search(ctx, last, func(e entry) bool { return e.timeline > t || e.timeline == t && e.end > p })
 }
 
-// entries yields first and its successors.
+// entries yields the given entry and all entries that follow it.
 func (l *Ledger) entries(ctx context.Context, first entry) func(func(entry, error) bool) {
 	return func(yield func(entry, error) bool) {
 		if !yield(first, nil) {

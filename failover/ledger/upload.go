@@ -70,7 +70,7 @@ func (w *Writer) Backup(ctx context.Context, a Attempt) error {
 	return w.list(ctx, b)
 }
 
-// pack passes the entries of a backup to store, and fills in their end, size and checksum.
+// pack passes the entries of a backup to the function store, and fills in the backup's last entry, size and checksum.
 func (a Attempt) pack(b decide.Backup, store func([]byte) error) (decide.Backup, error) {
 	p := &packer{allowance: a.Allowance, store: store}
 	err := p.pack(a.Take)

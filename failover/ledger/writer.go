@@ -98,7 +98,8 @@ func (w *Writer) State() decide.State {
 // Append appends WAL, which must begin where the previous append ends.
 func (w *Writer) Append(start wal.Position, data []byte) error { return w.Send(start, data)() }
 
-// Send begins an Append, and copies the data. State includes it once wait has succeeded.
+// Send is like Append, but does not wait for the commit. It copies the data. State includes the new WAL once the
+// returned function wait has succeeded.
 func (w *Writer) Send(start wal.Position, data []byte) (wait func() error) {
 	w.sending.Lock()
 	defer w.sending.Unlock()
@@ -117,7 +118,7 @@ func (w *Writer) Begin(s decide.State, data []byte) error {
 	return w.sendLocked(s, true, data)()
 }
 
-// Update appends a changed state. change must not alter History or End.
+// Update appends a changed state. The function change must not alter History or End.
 func (w *Writer) Update(change func(decide.State) decide.State) error {
 	w.sending.Lock()
 	defer w.sending.Unlock()
@@ -127,7 +128,7 @@ func (w *Writer) Update(change func(decide.State) decide.State) error {
 // Restate appends the state as it is.
 func (w *Writer) Restate() error { return w.Update(func(s decide.State) decide.State { return s }) }
 
-// Pin pauses failovers in favor of a server. With "" it resumes them.
+// Pin pauses failovers in favor of a server. If the name is empty, Pin resumes failovers.
 func (w *Writer) Pin(server string) error {
 	return w.Update(func(s decide.State) decide.State { s.Pinned = server; return s })
 }

@@ -19,8 +19,8 @@ type Progress struct {
 // Replayed returns the last position that the standby has reported. It reports at least whenever it runs out of WAL.
 func (p *Progress) Replayed() wal.Position { return wal.Position(p.replayed.Load()) }
 
-// Connections returns how many connections the standby has opened, and how many of them have ended. It opens the first
-// when it has replayed its own files, and hangs up whenever it finds a record invalid.
+// Connections returns how many connections the standby has opened, and how many of them have ended. The standby opens
+// its first connection when it has replayed its own files, and hangs up whenever it finds a record invalid.
 func (p *Progress) Connections() (opened, closed int64) {
 	closed = p.closed.Load()
 	return p.opened.Load(), closed

@@ -26,7 +26,8 @@ type Request struct {
 	ID     string `json:"id"`
 	Server string `json:"server"`
 	Action Action `json:"action"`
-	// EmptyUnlogged accepts that a Restart of the primary, or the switch after a Check, empties unlogged tables.
+	// EmptyUnlogged means that the operator accepts the loss of the rows in unlogged tables. Those tables are emptied
+	// by a Restart of the primary, or by the switch that follows a Check.
 	EmptyUnlogged bool `json:"empty_unlogged,omitempty"`
 }
 
@@ -65,7 +66,7 @@ func (r Roster) Ask(ctx context.Context, s Server, request Request) (client.Posi
 	})
 }
 
-// Await passes the reports after a position to done, until that returns true or an error.
+// Await calls the function done for each report after the given position, until the function returns true or an error.
 func (r Roster) Await(ctx context.Context, after client.Position, done func(Message) (bool, error)) error {
 	for m, err := range r.Follow(ctx, after) {
 		if err != nil {

@@ -115,7 +115,7 @@ func (r Roster) Send(ctx context.Context, m Message) (client.Position, error) {
 	}
 }
 
-// Follow yields the messages after one that was sent.
+// Follow yields the messages that follow the given position, which is that of a message that was sent earlier.
 func (r Roster) Follow(ctx context.Context, after client.Position) iter.Seq2[Message, error] {
 	return r.decode(r.client.Follow(ctx, r.stream, after))
 }

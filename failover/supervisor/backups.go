@@ -56,7 +56,7 @@ func (b *backups) request(request roster.Request) {
 	}
 }
 
-// refuseWaiting answers a request whose turn will not come any more.
+// refuseWaiting refuses a waiting request for a backup that will no longer be taken.
 func (b *backups) refuseWaiting() {
 	select {
 	case request := <-b.requests:

@@ -14,7 +14,7 @@ import (
 
 const pollStream = 200 * time.Millisecond
 
-// step inspects the directory, and does what it needs next.
+// step inspects the data directory, and takes the next step that the directory needs.
 func (s *supervisor) step(ctx context.Context) error {
 	if err := s.awaitCluster(ctx, s.ledger.Ping); err != nil {
 		return err
@@ -138,13 +138,13 @@ func (s *supervisor) withClaim(ctx context.Context, state decide.State, work fun
 	return work(w)
 }
 
-// found begins the stream with the directory's last segment.
+// found founds the database: it begins the stream with the directory's last segment.
 func (s *supervisor) found(ctx context.Context, w *ledger.Writer) error {
 	if s.in.Empty() {
 		if err := s.in.Create(ctx); err != nil {
 			return err
 		}
-		if !w.Claim.Valid() { // another server may have created its own
+		if !w.Claim.Valid() { // another server may have created its own database
 			return errors.New("the claim has ended while the database was created")
 		}
 		if _, err := s.in.Install(ctx); err != nil {

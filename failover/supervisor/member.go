@@ -17,7 +17,7 @@ type member struct {
 	in     *instance.Instance
 	ledger *ledger.Ledger
 
-	mu  sync.Mutex // guards now, and is held while now is written to disk
+	mu  sync.Mutex // guards the field now, and is held while that field is written to disk
 	now instance.Membership
 }
 
@@ -61,8 +61,9 @@ func (m *member) unseal(t wal.Timeline) error {
 	return m.update(func(now *instance.Membership) { now.Seal, now.Led = decide.Unsealed, t })
 }
 
-// giveUp marks the directory as invalid before a rewind or a replacement, so that a crash leads to a clone (P10). Both
-// wait for other machines first, so the inspection may be out of date, and giveUp checks the directory again.
+// giveUp marks the directory as invalid before a rewind or a replacement, so that a crash leads to a clone (P10). A
+// rewind and a replacement both wait for other machines first, so the inspection may be out of date, and giveUp checks
+// the directory again.
 func (m *member) giveUp(ctx context.Context) error {
 	past, err := m.in.Past(ctx, m.get())
 	if err != nil {

@@ -112,8 +112,8 @@ func (p *primary) watchShipping() error {
 	}
 }
 
-// serveWrites returns when the primary should step down. successor names the server that should take over, or is
-// "" for any.
+// serveWrites returns when the primary should step down. The result successor names the server that should take over,
+// or is "" for any.
 func (p *primary) serveWrites(ctx context.Context) (successor string, err error) {
 	ctx, cancel := either(ctx, p.shipper.drained) // someone else may shut the server down
 	defer cancel()
@@ -162,7 +162,8 @@ func (p *primary) act(ctx context.Context, request roster.Request) error {
 	return errors.New("it is the primary")
 }
 
-// handOver shuts the server down cleanly, and returns when all its WAL is shipped. It will then need no rewind.
+// handOver shuts the server down cleanly, and returns when all its WAL is shipped. The data directory will then need
+// no rewind.
 func (p *primary) handOver(successor string) error {
 	p.Log.Info("handing over", "to", successor)
 	ctx, cancel := context.WithTimeout(p.run.ctx, maxStall)
@@ -190,8 +191,8 @@ func (p *primary) handOver(successor string) error {
 	return p.recordLimits(p.writer.Claim.Context())
 }
 
-// recordLimits puts a lower max_connections or the like into the WAL. Until then, no standby can start with the
-// lower value.
+// recordLimits writes a lowered limit, such as max_connections, into the WAL. Until the WAL has that record, no
+// standby can start with the lower value.
 func (p *primary) recordLimits(ctx context.Context) error {
 	if err := p.member.unseal(p.writer.State().Timeline()); err != nil {
 		return err

@@ -59,8 +59,8 @@ func unpack(ctx context.Context, in *instance.Instance, l *ledger.Ledger, backup
 			return nil
 		}
 	}
-	// Do not wrap err: callers would mistake a trim or a divergence of the stream of backups for one of the stream
-	// of WAL.
+	// Do not wrap err. It may report a trim or a divergence in the stream of backups, and callers would think that it
+	// concerns the stream of WAL.
 	return fmt.Errorf("unpack a base backup: %v", err)
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/failover/ledger"
 )
 
-// Restore fills an empty instance with the database as it was at the time until, or as it is now if until is zero.
-// The result is an ordinary data directory that was shut down cleanly. It only reads the ledger, and never logs in
-// to the database. It returns the names of the configuration files that the backup lacks.
+// Restore fills an empty instance with the database as it was at the given time, or as it is now if that time is zero.
+// The result is an ordinary data directory that was shut down cleanly. It only reads the ledger, and never logs in to
+// the database. It returns the names of the configuration files that the backup lacks.
 func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until time.Time) (supplied []string, err error) {
 	if !in.Empty() {
 		return nil, in.Refuse(errors.New("it is not empty"))
@@ -49,8 +49,8 @@ func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until
 	return supplied, err
 }
 
-// replay replays the draft up to the end of the view past, and promotes it. It restarts the server if the WAL
-// raises a setting such as max_connections.
+// replay replays the draft up to the end of the given view of the ledger, and promotes the draft's server. It restarts
+// the server if the WAL raises a setting such as max_connections.
 func replay(ctx context.Context, draft *instance.Instance, past *ledger.Ledger, state decide.State) error {
 	cleanUp, err := draft.Isolate()
 	defer cleanUp()

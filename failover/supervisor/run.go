@@ -72,7 +72,7 @@ func (r *run) spawn(task func() error) {
 	})
 }
 
-// close ends the run. If err is nil, so is the result. Otherwise the result is the run's first failure, which is
+// close ends the run. If err is nil, close returns nil. Otherwise the result is the run's first failure, which is
 // likely to have caused err.
 func (r *run) close(err error) error {
 	r.fail(err)
@@ -96,11 +96,12 @@ func (r *run) shutDown(ctx context.Context) error {
 // promotion ends the transaction.
 func isClosed(err error) bool { return instance.HasCode(err, "57P03") }
 
-// isBlocked is isClosed, but also covers a login that times out, as it does if that transaction has locked a catalog.
+// isBlocked is like isClosed, but is also true for a login that times out. A login times out if the unfinished
+// transaction that isClosed describes has locked a catalog.
 func isBlocked(err error) bool { return isClosed(err) || errors.Is(err, context.DeadlineExceeded) }
 
 // replayed returns how far a standby is known to have replayed. It works without a session, but the result is more
-// recent with one.
+// recent if there is a session.
 func (r *run) replayed(ctx context.Context) wal.Position {
 	ctx, cancel := context.WithTimeout(ctx, maxAnswer)
 	defer cancel()

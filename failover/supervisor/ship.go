@@ -24,7 +24,7 @@ type shipper struct {
 
 	receiver *physical.Receiver // nil without a connection
 
-	mu      sync.Mutex // keeps the confirmed positions in order, and is held to change started
+	mu      sync.Mutex // keeps the confirmed positions in order, and is held to change the field started
 	started bool       // the receiver has asked for WAL
 }
 
@@ -133,8 +133,8 @@ func (s *shipper) confirm() {
 	}
 }
 
-// keepConfirming repeats the last confirmation. A new WAL sender releases no commit until it has caught up, and
-// there may be no further WAL afterwards to trigger another one.
+// keepConfirming repeats the last confirmation. A new WAL sender releases no commit until it has caught up, and there
+// may be no further WAL afterwards to trigger another confirmation.
 func (s *shipper) keepConfirming() error {
 	for sleep(s.run.ctx, pollStream) {
 		s.confirm()

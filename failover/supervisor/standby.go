@@ -80,7 +80,7 @@ func (b *standby) open(ctx context.Context, state decide.State) error {
 	return nil
 }
 
-// campaign waits until this server could take over, and then for the claim.
+// campaign waits until this server is able to take over, and then waits for the claim.
 func (b *standby) campaign(ctx context.Context) (*ledger.Writer, error) {
 	if w := b.kept.take(); w != nil {
 		return w, nil
@@ -150,7 +150,8 @@ func (b *standby) answer(ctx context.Context) error {
 			err := errors.New("it is not the primary")
 			switch request.Action {
 			case roster.Check:
-				// Check the tables second, so that the standby has replayed the creation of any new table.
+				// Check the tables after the readiness, so that the standby has replayed the creation of any new
+				// table.
 				if err = b.checkReadiness(ctx); err == nil {
 					err = b.checkUnlogged(request)
 				}

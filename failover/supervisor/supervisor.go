@@ -191,7 +191,7 @@ func poll(ctx context.Context, every time.Duration, done func() (bool, error)) e
 	}
 }
 
-// either returns a context that ends with ctx or with other.
+// either returns a context that ends as soon as one of the two given contexts ends.
 func either(ctx, other context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(other, func() { cancel(context.Cause(other)) })
@@ -207,8 +207,8 @@ func beside(ctx context.Context, task func(context.Context) error) (_ context.Co
 	return ctx, func() { cancel(nil); running.Wait() }
 }
 
-// until calls done in the background at an interval. When done returns true, the returned context ends with the cause
-// why.
+// until calls the function done in the background, at the given interval. When that function returns true, the
+// returned context ends, with the given error as its cause.
 func until(ctx context.Context, every time.Duration, why error, done func(context.Context) bool) (_ context.Context, stop func()) {
 	return beside(ctx, func(ctx context.Context) error {
 		for sleep(ctx, every) && !done(ctx) {

@@ -54,7 +54,8 @@ func (s *supervisor) resume(ctx context.Context) error {
 	return nil
 }
 
-// withRoom tells upload how many bytes it may store, and cancels it if the nodes stay short of space for some seconds.
+// withRoom calls the function upload with the number of bytes that may be stored. It cancels the upload if the nodes
+// stay short of space for some seconds.
 func (s *supervisor) withRoom(ctx context.Context, about topic, upload func(context.Context, int64) error) error {
 	before, err := s.Admin.Room(ctx)
 	allowance := before.Allowance()

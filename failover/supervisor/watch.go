@@ -15,9 +15,9 @@ const (
 	auditEvery = 5 * time.Second
 	loginEvery = 10 * time.Second
 	minSilence = 5 * time.Second  // the silence after which a server counts as hung, unless the lease is longer
-	maxIO      = 30 * time.Second // for a write to the disk, or for WAL to leave the primary
+	maxIO      = 30 * time.Second // the time limit for a write to the disk, or for WAL to leave the primary
 
-	maxFarewell = 3 * time.Second // for other replication clients to finish at a shutdown
+	maxFarewell = 3 * time.Second // how long other replication clients may take to finish at a shutdown
 )
 
 // watch keeps track of the stream and the server. It fails if the stream loses entries (P9), or the machine hangs.

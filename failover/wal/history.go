@@ -48,7 +48,7 @@ func (h History) Last() Branch {
 	return h[len(h)-1]
 }
 
-// Through returns the history of t, which is empty unless t is part of h.
+// Through returns the history of timeline t. The result is empty unless t is part of h.
 func (h History) Through(t Timeline) History {
 	return slices.Clip(h[:1+slices.IndexFunc(h, func(b Branch) bool { return b.Timeline == t })])
 }

@@ -14,7 +14,8 @@ type Past struct {
 	Recycled Position
 }
 
-// ScanBack follows the records of a timeline backwards, from the one at last. source works as in Scan.
+// ScanBack follows the records of a timeline backwards, starting with the record at the given position. The parameter
+// source works as in Scan.
 func ScanBack(source io.ReaderAt, size SegmentSize, timeline Branch, last Position) (Past, error) {
 	s := &scanner{source: source, size: size}
 	committed := false

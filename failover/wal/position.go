@@ -23,7 +23,7 @@ func (p Position) String() string { return fmt.Sprintf("%X/%X", uint32(p>>32), u
 // MarshalText returns PostgreSQL's notation.
 func (p Position) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// UnmarshalText is ParsePosition.
+// UnmarshalText parses the text as ParsePosition does.
 func (p *Position) UnmarshalText(text []byte) (err error) {
 	*p, err = ParsePosition(string(text))
 	return err

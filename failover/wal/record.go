@@ -64,8 +64,8 @@ type Extent struct {
 	LastCommit Position // the end of the last commit record
 }
 
-// Scan follows the records from the one at start. The offsets of source are positions, and io.EOF means that WAL is
-// missing.
+// Scan follows the records from the record at the given position. The offsets in the reader source are positions in
+// the WAL, and io.EOF means that WAL is missing.
 func Scan(source io.ReaderAt, size SegmentSize, start Position) (Extent, error) {
 	s := &scanner{source: source, size: size, at: start, table: crc32.MakeTable(crc32.Castagnoli)}
 	for {

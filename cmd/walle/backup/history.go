@@ -38,7 +38,7 @@ type history struct {
 type recordName struct {
 	number int
 	began  time.Time
-	size   int64 // of its file, if that was listed
+	size   int64 // the size of the record's file, if the file was listed
 }
 
 func (n recordName) String() string {

@@ -180,7 +180,7 @@ func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error
 	default:
 		r.there++
 		r.bar.Line(fmt.Sprintf("stream %q is there already", j.as))
-		if b.base.ID > j.Base.ID { // by a later trim, or by --from
+		if b.base.ID > j.Base.ID { // the difference comes from a later trim, or from --from
 			r.bar.Line(fmt.Sprintf("WARNING: stream %q lacks entries %d-%d of the backup. To get them, restore it under another name",
 				j.as, j.Base.ID+1, b.base.ID))
 		}

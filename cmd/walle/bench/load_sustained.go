@@ -31,7 +31,7 @@ func (sustained) prepare(ctx context.Context, s *site, p params) (work, error) {
 		return nil, errOwnStreams
 	}
 	var other work
-	if p.beside != "" { // first, so that a backup begins with the backlog
+	if p.beside != "" { // this comes first, so that a backup begins with the backlog
 		var err error
 		if other, err = companions[p.beside](ctx, s, p); err != nil {
 			return nil, err

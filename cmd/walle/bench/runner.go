@@ -23,9 +23,9 @@ type result struct {
 
 // processor is the processor time for an entry, user and system, in microseconds.
 type processor struct {
-	Nodes    float64   `json:"nodes_us"` // of all nodes; 0 if it is not known
+	Nodes    float64   `json:"nodes_us"` // the sum over all nodes; 0 if it is not known
 	Bench    float64   `json:"bench_us"`
-	Switches []float64 `json:"context_switches,omitempty"` // for an entry, on each node
+	Switches []float64 `json:"context_switches,omitempty"` // context switches per entry, for each node
 }
 
 // runner runs one load after the other.

@@ -31,7 +31,7 @@ func templateFuncs() template.FuncMap {
 
 		"visible": visible,
 		"lines":   func(text string) verbatim { return verbatim(printable(text)) },
-		"exact":   func(text string) verbatim { return verbatim(text) }, // for what a form sends back
+		"exact":   func(text string) verbatim { return verbatim(text) }, // for values that a form sends back to the console
 	}
 }
 

@@ -143,7 +143,7 @@ func (t *table) searchOf(ctx context.Context, q params) (search, error) {
 	id, err := strconv.ParseInt(strings.ReplaceAll(start, ",", ""), 10, 64)
 	if err != nil {
 		if !s.oldestFirst {
-			if _, err := time.Parse(time.DateOnly, start); err == nil { // backwards, a day starts at its end
+			if _, err := time.Parse(time.DateOnly, start); err == nil { // a backward search starts at the end of the day
 				start += " 23:59:59.999999"
 			}
 			s.until = start

@@ -34,7 +34,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
-// Exit codes besides the command's. The last three are those of shells.
+// These are the exit codes of walle lead itself, as opposed to those of the user's command. The last three follow the
+// convention of shells.
 const (
 	exitNotObtained = 75
 	exitLost        = 76
@@ -118,7 +119,7 @@ var forwarded = []os.Signal{
 }
 
 // catchForwarded catches the forwarded signals. A signal that is ignored, as SIGHUP is under nohup, stays ignored, so
-// that the command inherits that.
+// that the command also starts with that signal ignored.
 func catchForwarded() chan os.Signal {
 	signals := make(chan os.Signal, len(forwarded))
 	for _, s := range forwarded {
@@ -218,7 +219,7 @@ func (o *options) campaign(
 	return nil, received{s}
 }
 
-// CannotStart gives the failure to start a program the exit code that a shell would.
+// CannotStart wraps the failure to start a program in an error with the exit code that a shell would use.
 func CannotStart(err error) *exit.Error {
 	code := exitCannotRun
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {

@@ -82,7 +82,7 @@ func (f *family) destroy(childless <-chan struct{}) {
 }
 
 // reap waits for all children of this process, including adopted ones, and closes the channel when none is left. It
-// calls changed when the watched child ends, stops or continues.
+// calls the function changed when the watched child ends, stops or continues.
 func reap(watched int, changed func(syscall.WaitStatus)) (childless <-chan struct{}) {
 	done := make(chan struct{})
 	go func() {

@@ -138,7 +138,8 @@ func (g *guard) start(o order) error {
 	}
 }
 
-// arm tells the guard to kill the family after a time, unless it is armed again. It never blocks.
+// arm tells the guard to kill the family after the given time, unless arm is called again before then. It never
+// blocks.
 func (g *guard) arm(after time.Duration) {
 	_ = g.socket.SetWriteDeadline(time.Now().Add(time.Millisecond))
 	_ = g.orders.Encode(order{After: after})

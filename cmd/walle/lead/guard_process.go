@@ -55,7 +55,8 @@ func guardFamily(orders <-chan order, reports *gob.Encoder) {
 		_ = reports.Encode(notStarted(first, err))
 		return
 	}
-	// So that the guard can print warnings; set only now, so that the command does not inherit it.
+	// Ignore SIGTTOU, so that the guard can print warnings. This is done only now, so that the command does not
+	// inherit the setting.
 	signal.Ignore(syscall.SIGTTOU)
 	_ = reports.Encode(report{Group: pid})
 	childless := reap(pid, func(status syscall.WaitStatus) { _ = reports.Encode(report{Status: status}) })

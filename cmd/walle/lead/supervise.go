@@ -71,7 +71,7 @@ func (s *supervisor) run(argv, env []string, signals <-chan os.Signal) error {
 		case sig := <-signals:
 			s.forward(sig.(syscall.Signal))
 		case sig := <-s.terminal.signals:
-			s.enforceLease() // before a suspended command continues
+			s.enforceLease() // check the lease before a suspended command continues
 			s.terminal.handle(sig.(syscall.Signal))
 		case r, ok := <-s.guard.reports:
 			if !ok {

@@ -22,7 +22,7 @@ import (
 //
 // A suspended wrapper renews nothing, so the guard kills the command unless the job is resumed within the lease.
 type terminal struct {
-	fd      int // of the controlling terminal; -1 if there is none
+	fd      int // the descriptor of the controlling terminal; -1 if there is none
 	own     int // the wrapper's process group
 	family  *family
 	signals chan os.Signal // signals that are passed to handle
@@ -100,7 +100,8 @@ func (t *terminal) jobIsInForeground() bool {
 	return group == t.own || group == t.family.group
 }
 
-// commandStopped acts on a signal that has stopped the command. left is the time until a stopped command is killed.
+// commandStopped acts on a signal that has stopped the command. The parameter left is the time until a stopped command
+// is killed.
 func (t *terminal) commandStopped(s syscall.Signal, left time.Duration) {
 	needsTerminal := s == syscall.SIGTTIN || s == syscall.SIGTTOU
 	session, _ := unix.Getsid(0)

@@ -65,8 +65,8 @@ func errCompressed(err error) error {
 	return fmt.Errorf("the compressed data are damaged: %w", err)
 }
 
-// checkedFirst returns a decompressor that verifies all checksums before it returns any text. It is for input that
-// can be read only once, and keeps that in a temporary file.
+// checkedFirst returns a decompressor that verifies all checksums before it returns any text. It is for input that can
+// be read only once, and keeps that input in a temporary file.
 func checkedFirst(open decompressor) decompressor {
 	return func(from *bufio.Reader) (_ io.ReadCloser, err error) {
 		file, err := os.CreateTemp("", "walle-load-")

@@ -62,7 +62,7 @@ func (f *feed) update(change func()) {
 	f.changed.Broadcast()
 }
 
-// add adds a copy of a line, once the batch has room for it. It returns false if the consumer needs no more.
+// add adds a copy of a line, once the batch has room for it. It returns false if the consumer needs no more lines.
 func (f *feed) add(line []byte) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -25,11 +25,13 @@ type form interface {
 	confirm(ctx context.Context, conn *pgx.Conn) error
 	// appendRow appends a line as a row of COPY's binary format.
 	appendRow(buf, line []byte) []byte
-	// repeat sends lines as an exact retry of the entries that begin at id first.
+	// repeat sends the lines again, as an exact retry of existing entries. The parameter first is the id of the first
+	// of those entries.
 	repeat(ctx context.Context, conn *pgx.Conn, first int64, lines [][]byte) error
 	// columnList names the columns that a line fills.
 	columnList() string
-	// stored calls use with the values that a query would return for each line, in binary format. It appends nothing.
+	// stored calls the function use with the values that a query would return for each line, in binary format. It
+	// appends nothing.
 	stored(ctx context.Context, conn *pgx.Conn, lines [][]byte, use func(values [][]byte)) error
 }
 
@@ -74,11 +76,11 @@ func (byteForm) stored(_ context.Context, _ *pgx.Conn, lines [][]byte, use func(
 // reach the right columns if two columns swap their names during the load.
 type rowForm struct {
 	stream    string
-	columns   []table.Column // as the session has found them
+	columns   []table.Column // the stream's columns, as the session has found them
 	generates bool           // the stream has generated columns, so the statements must list their columns
 }
 
-// newRowForm returns the form for a stream. It fails unless the stream's columns still begin with made, the columns
+// newRowForm returns the form for a stream. It fails unless the stream's columns still begin with the given columns,
 // for which the rows were converted.
 func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table.Column) (rowForm, error) {
 	columns, err := readColumns(ctx, conn, stream)

@@ -104,7 +104,7 @@ func (r *reader) check(ctx context.Context, inputs []input, progress func()) (er
 	return nil
 }
 
-// scan lets a parser read a whole input, unless the command is interrupted.
+// scan runs a parser over a whole input, unless the command is interrupted.
 func (r *reader) scan(ctx context.Context, in input, progress func(), parse parser) error {
 	lines := 0
 	err := r.readOne(in, parse, func([]byte) bool {

@@ -135,7 +135,7 @@ func (l *loader) save() error {
 	return err
 }
 
-// pass removes the next lines from the feed. after is the digest that includes them.
+// pass removes the next lines from the feed. The parameter after is the digest that includes those lines.
 func (l *loader) pass(lines [][]byte, after digest) {
 	if missing := l.mark.headLines() - l.passed.lines; missing > 0 {
 		l.mark.Head = l.passed.with(lines[:min(missing, int64(len(lines)))]).sum()

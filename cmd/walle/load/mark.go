@@ -60,7 +60,7 @@ func (r run) span() appender.Span {
 // pending is the batch after mark.Lines whose commit has an unknown outcome. Its entries would follow mark.Entry.
 type pending struct {
 	run
-	Digest  uint64          `json:"digest"`            // of the input up to the end of the batch
+	Digest  uint64          `json:"digest"`            // the digest of the input up to the end of the batch
 	Writer  appender.Writer `json:"writer,omitempty"`  // of a shared stream
 	Columns uint64          `json:"columns,omitempty"` // as in mark
 }
@@ -88,7 +88,8 @@ func (m *mark) headLines() int64 { return min(m.Skipped+1, 1000) }
 // maxOthers limits mark.Others, for a file that is loaded into a new stream again and again.
 const maxOthers = 100
 
-// ended returns the completed loads in a mark file whose content is m. m may be nil.
+// ended returns the completed loads that a mark file records. The receiver is the content of that file, and may be
+// nil.
 func (m *mark) ended() []*mark {
 	if m == nil {
 		return nil
@@ -102,7 +103,8 @@ func (m *mark) ended() []*mark {
 	return slices.Insert(others, 0, &own)
 }
 
-// find returns the load into the claimed stream from a mark file whose content is m, or nil. m may be nil.
+// find returns the mark of the load into the claimed stream, or nil if the mark file records no such load. The
+// receiver is the content of that file, and may be nil.
 func (m *mark) find(c claim) *mark {
 	if m == nil || m.belongsTo(c) {
 		return m

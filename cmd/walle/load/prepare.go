@@ -31,7 +31,7 @@ type preparation struct {
 
 	loaded int64 // how many of the input's first rows this run will not append
 
-	streamID int64 // of the stream for which the files were checked
+	streamID int64 // the id of the stream for which the files were checked
 	keys     []uniqueKey
 
 	greatest int64 // the highest number that the files supply for the counter's column
@@ -89,7 +89,7 @@ func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 	return columns, err
 }
 
-// connected calls use with a session that has no claim.
+// connected calls the function use with a session that has no claim.
 func (p *preparation) connected(ctx context.Context, use func(*pgx.Conn) error) error {
 	s := newSQLSession(p.cfg, p.stream, p.say)
 	defer s.Close()

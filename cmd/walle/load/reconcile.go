@@ -19,7 +19,7 @@ func (e conflictError) Error() string { return string(e) }
 
 func conflict(format string, args ...any) error { return conflictError(fmt.Sprintf(format, args...)) }
 
-// errUndecidable is the error about the lines from first to last, which may or may not be in the stream.
+// errUndecidable returns the error for a range of lines that may or may not be in the stream.
 func (l *loader) errUndecidable(first, last int64, reason string) error {
 	// Include the pending batch: it is in doubt too, and a run that skips these lines would not know about it.
 	if last == l.mark.Lines {
@@ -182,7 +182,8 @@ func (l *loader) checkSurvivors(ctx context.Context) error {
 		return l.errUndecidable(m.Skipped+1, m.Lines,
 			"a recovery may have dropped them, and the role needs the right SELECT to check")
 	}
-	// Lines up to survived are in the stream. Lines after possible are not.
+	// The variable survived is the last line that is certainly in the stream. The variable possible is the last line
+	// that may be in the stream.
 	survived, possible := m.Skipped, m.Lines
 	for _, r := range m.Runs {
 		kept := r
@@ -242,7 +243,7 @@ func (l *loader) settlePending(ctx context.Context) error {
 	return nil
 }
 
-// findPending compares the pending batch with the entries that it would be.
+// findPending compares the pending batch with the entries at the ids that the batch would have got.
 func (l *loader) findPending(ctx context.Context, lines [][]byte) (comparison, error) {
 	p, c := l.mark.Pending, l.claim
 	if s, shared := l.session.(*sharedSession); shared {

@@ -25,13 +25,13 @@ type claim struct {
 }
 
 // hasOtherColumns reports whether the columns have changed since an earlier session, so that the same line may now
-// become a different row. earlier is that session's digest, which is 0 in older marks.
+// become a different row. The parameter earlier is that session's digest, which is 0 in older marks.
 func (c claim) hasOtherColumns(earlier uint64) bool { return earlier != 0 && earlier != c.columns }
 
 // session is a connection that has claimed the stream.
 type session interface {
-	// stage begins a transaction that appends lines as the entries from first on, and returns their term. It may
-	// leave the rest of its work, and its errors, to commit.
+	// stage begins a transaction that appends lines as entries, and returns their term. The parameter first is the id
+	// of the first entry. stage may return before its work is complete, and the method commit then reports any error.
 	stage(ctx context.Context, first int64, lines [][]byte) (replication.Term, error)
 	commit(ctx context.Context) error
 	// Count is an appender.Counter. It needs the privilege SELECT.
@@ -76,14 +76,15 @@ type sqlSession struct {
 func newSQLSession(cfg *pgx.ConnConfig, stream string, say func(string)) *sqlSession {
 	s := &sqlSession{claimant: appender.Claimant{Name: "walle load"}}
 	s.Config, s.Stream.Name = cfg.Copy(), stream
-	// The last three mean that a column has changed.
+	// The last three SQLSTATEs mean that a column has changed.
 	s.Transient = []string{codeTermRisen, codeFieldCount, codeExtraValue, codeShortValue}
 	s.Warn = func(err error) { say(fmt.Sprintf("%v. The load continues with another session", err)) }
 	s.Config.RuntimeParams["read_consistency"] = "linearizable"
 	return s
 }
 
-// open connects, and claims the stream. columns are those for which the rows are made; nil for a stream of bytes.
+// open connects, and claims the stream. The parameter columns lists the columns for which the rows were converted, and
+// is nil for a stream of bytes.
 func (s *sqlSession) open(ctx context.Context, columns []table.Column) (session, claim, error) {
 	if err := s.Connect(ctx); err != nil {
 		return nil, claim{}, err
@@ -144,7 +145,7 @@ func (s *sqlSession) commit(ctx context.Context) error {
 	return s.Commit(ctx)
 }
 
-// compare sends the lines again, which needs only the right INSERT. Nothing is appended, since the entries exist.
+// compare sends the lines again, which needs only the privilege INSERT. Nothing is appended, since the entries exist.
 func (s *sqlSession) compare(ctx context.Context, first int64, lines [][]byte) (comparison, error) {
 	for {
 		err := s.form.repeat(ctx, s.Conn, first, lines)

@@ -18,7 +18,7 @@ type start struct {
 	fromLine int64 // 0 continues an earlier run
 	restart  bool  // ignore what earlier runs have appended
 	columns  bool  // the stream has columns
-	streamID int64 // of the stream for which the inputs were checked
+	streamID int64 // the id of the stream for which the inputs were checked
 	feed     *feed // the feed of the inputs, from which no line has been taken yet
 }
 
@@ -77,7 +77,7 @@ func (s start) mark(ctx context.Context, c claim) (*mark, error) {
 	return m, nil
 }
 
-// earlier returns the load that this run continues, or nil if it begins a new one. stored may be nil.
+// earlier returns the load that this run continues, or nil if it begins a new one. The stored mark may be nil.
 func (s start) earlier(ctx context.Context, c claim, stored *mark) (*mark, error) {
 	m := stored.find(c)
 	switch interrupted := stored != nil && !stored.Ended && !stored.unbegun(); {

@@ -18,10 +18,11 @@ type sighting struct {
 	at      time.Time
 }
 
-// maxSightings bounds the memory in a long outage. Beyond it every other sighting is dropped, which makes ages less exact.
+// maxSightings bounds the memory in a long outage. Beyond this limit, every second sighting is dropped, which makes
+// ages less exact.
 const maxSightings = 1 << 16
 
-// saw records the range of the ids that wait.
+// saw records the lowest and the highest id of the rows that are waiting.
 func (b *backlog) saw(now time.Time, lowest, highest int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -37,7 +38,7 @@ func (b *backlog) saw(now time.Time, lowest, highest int64) {
 	}
 }
 
-// clear records that no row waits.
+// clear records that no rows are waiting.
 func (b *backlog) clear() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

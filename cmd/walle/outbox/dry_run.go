@@ -209,7 +209,8 @@ func (d dryStream) Stage(_ int64, batch relay.Batch) (relay.Mark, error) {
 	return relay.Mark{}, nil
 }
 
-// onDeleteQuery lists what a DELETE on table $1 sets off. Bit 8 of a trigger's type stands for DELETE.
+// onDeleteQuery lists the triggers and rules that a DELETE on table $1 fires. Bit 8 of a trigger's type stands for
+// DELETE.
 const onDeleteQuery = withFamily + `SELECT DISTINCT format('Trigger %I', tgname) FROM pg_trigger
 	WHERE tgrelid IN (TABLE family) AND tgtype & 8 <> 0 AND tgenabled IN ('O', 'A') AND NOT tgisinternal
 UNION ALL SELECT format('Rule %I', rulename) FROM pg_rewrite WHERE ev_class = to_regclass($1) AND ev_type = '4' AND ev_enabled IN ('O', 'A')`

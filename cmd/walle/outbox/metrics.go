@@ -35,7 +35,7 @@ type source struct {
 
 const watchEvery = time.Second
 
-// serve watches the table and answers /metrics, until stop.
+// serve watches the table and answers /metrics, until stop is called.
 func (m *metrics) serve(listener net.Listener, o *options) (stop func()) {
 	registry := prometheus.NewRegistry()
 	gauge := func(name, help string, value func() float64) {
@@ -85,7 +85,7 @@ func (m *metrics) watch(ctx context.Context, timeout time.Duration) {
 	}
 }
 
-// waitingQuery returns the lowest and the highest id that wait, in the table or in the stored batch.
+// waitingQuery returns the lowest and the highest id of the waiting rows, in the table or in the stored batch.
 const waitingQuery = `SELECT least(first_id, (SELECT min(%[1]s) FROM %[2]s)), greatest(first_id, (SELECT max(%[1]s) FROM %[2]s)) FROM %[3]s`
 
 func (m *metrics) observe(ctx context.Context, conn *pgx.Conn, timeout time.Duration) error {

@@ -27,11 +27,11 @@ type runner struct {
 	metrics         metrics
 
 	claimant appender.Claimant
-	failures int // since the relay last worked or stood by
+	failures int // the failures since the relay last worked or stood by
 }
 
 const (
-	maxFailures = 5 // in a row, after which --drain, --accept and --dry-run give up
+	maxFailures = 5 // consecutive failures after which --drain, --accept and --dry-run give up
 	warnEvery   = 10 * time.Second
 
 	// While an old snapshot is open, a poll of an empty table reads all its dead rows. So the pause between polls is
@@ -46,7 +46,8 @@ func (r *runner) run(ctx context.Context) error {
 	for {
 		err := r.session(ctx)
 		r.metrics.relaying.Store(false)
-		// The relay gave way to a transaction in PostgreSQL; even --drain waits for that to end.
+		// The relay has yielded if it gave up waiting for a lock that a transaction in PostgreSQL holds. Even with
+		// --drain, the relay then waits for that transaction to end.
 		yielded := client.Code(err) == codeHeld
 		if !yielded {
 			r.failures++

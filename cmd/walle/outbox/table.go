@@ -23,9 +23,9 @@ type table struct {
 	shape
 	conn    *pgx.Conn
 	timeout time.Duration
-	warning string // the last one from the server
+	warning string // the last warning from the server
 
-	// What inspect has found.
+	// The method inspect sets the following fields.
 	server          string // the result of serverID
 	hasState        bool   // the state table exists
 	found           record
@@ -36,7 +36,7 @@ type table struct {
 	sendsID bool   // as in storedState
 	mapping        // of new batches
 
-	limit    int           // of rows, for the next Peek
+	limit    int           // the maximum number of rows for the next Peek
 	peeked   int           // rows of the last Peek
 	checked  string        // the oid[] of the tables that the last Peek has checked
 	hasMore  bool          // the last Peek may have left rows behind
@@ -118,7 +118,7 @@ func (t *table) do(step func(context.Context) error) error {
 func (t *table) close()      { _ = t.do(t.conn.Close) }
 func (t *table) ping() error { return t.do(t.conn.Ping) }
 
-// transact is do in a transaction.
+// transact is like the method do, but runs the step in a transaction.
 func (t *table) transact(step func(context.Context) error) error {
 	return t.do(func(ctx context.Context) error {
 		if _, err := t.conn.Exec(ctx, beginSQL(t.timeout)); err != nil {
@@ -206,8 +206,8 @@ func (t *table) beginUnchanged(ctx context.Context) (stray *int64, err error) {
 	return stray, nil
 }
 
-// blameRow names the row that PostgreSQL failed to send, such as one that is not valid UTF-8. others is the number of
-// rows that were sent before it.
+// blameRow names the row that PostgreSQL failed to send, such as one that is not valid UTF-8. The parameter others is
+// the number of rows that were sent before it.
 func (t *table) blameRow(ctx context.Context, others int, cause error) error {
 	results, err := t.conn.PgConn().Exec(ctx,
 		fmt.Sprintf("ROLLBACK; SELECT %s FROM %s ORDER BY 1 OFFSET %d LIMIT 1", quote.Delimited(t.id), t.name, others)).ReadAll()

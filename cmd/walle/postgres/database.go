@@ -23,7 +23,7 @@ const answerWithin = 10 * time.Second
 
 var errNoPrimary = errors.New("there is no primary: see walle postgres list")
 
-// database holds what the subcommands need that can run on any machine, without a data directory.
+// database holds the common state of those subcommands that need no data directory, and so can run on any machine.
 type database struct {
 	roster roster.Roster
 	ledger *ledger.Ledger

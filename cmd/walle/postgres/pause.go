@@ -52,7 +52,7 @@ func resume(ctx context.Context, d database) error {
 	}
 }
 
-// unpin ends a pause. That needs the claim, so it asks the primary if there is one.
+// unpin ends a pause of failovers. Doing so needs the claim, so unpin asks the primary if there is one.
 func unpin(ctx context.Context, d database) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()

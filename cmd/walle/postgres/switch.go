@@ -61,7 +61,8 @@ func switchOver(ctx context.Context, d database, to string, emptyUnlogged bool) 
 	return awaitPrimary(ctx, d, sent, primary.Timeline, successor.Name)
 }
 
-// awaitPrimary waits for the primary of a later timeline than after, and fails unless that primary has the given name.
+// awaitPrimary waits until a timeline later than the given one has a primary. It fails unless that primary has the
+// given name.
 func awaitPrimary(ctx context.Context, d database, sent walle.Position, after wal.Timeline, name string) (s roster.Server, err error) {
 	err = d.roster.Await(ctx, sent, func(m roster.Message) (bool, error) {
 		s = *m.Server

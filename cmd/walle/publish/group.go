@@ -28,7 +28,7 @@ type group struct {
 	rows       [][][]byte     // as the stream returns them, in binary format
 	identified bool           // the stream refuses a second entry with the values of a row
 
-	fields []pgconn.FieldDescription // of rows; nil for a stream of bytes
+	fields []pgconn.FieldDescription // the columns of the rows; nil for a stream of bytes
 }
 
 // inBinary is for results that must not depend on the settings of a session.

@@ -17,7 +17,7 @@ import (
 const (
 	maxEntry   = 16 << 20
 	bufferSize = 256 << 10
-	maxValues  = 10_000 // in a batch; a row of the widest stream has fewer
+	maxValues  = 10_000 // the most values in a batch; even a row of the widest stream has fewer
 )
 
 var (
@@ -55,7 +55,7 @@ func (t *target) readWhole(ctx context.Context, in io.Reader) ([]row, error) {
 	return []row{r}, err
 }
 
-// appendLines appends lines until the input ends. Its error says how far it has come.
+// appendLines appends lines until the input ends. An error says how many lines were appended.
 func (w *writer) appendLines(ctx context.Context, in io.Reader) error {
 	r := &batcher{lines: usertext.NewLines(newReadAhead(ctx, in), maxEntry)}
 	for next := 1; ; { // the number of the first line that is not appended
@@ -108,7 +108,8 @@ type batcher struct {
 	begun bool // the first line has been read
 }
 
-// next waits for a line, and adds those that have arrived with it. It may return both lines and an error.
+// next waits for a line, and returns it together with any further lines that have already arrived. It may return both
+// lines and an error.
 func (b *batcher) next(limit int) (lines [][]byte, err error) {
 	for size := 0; ; {
 		line, ended, err := b.lines.Next()

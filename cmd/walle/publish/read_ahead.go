@@ -16,7 +16,7 @@ const pipeSize = 64 << 10
 type readAhead struct {
 	parts chan []byte // when it is full, the reading pauses
 	err   error       // what has ended the input; it is set before parts is closed
-	rest  []byte      // of the last part that was received
+	rest  []byte      // the unread bytes of the last part that was received
 }
 
 // newReadAhead starts a goroutine that nothing waits for, because a read of a pipe cannot be interrupted.

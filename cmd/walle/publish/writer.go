@@ -19,12 +19,12 @@ type writer struct {
 	claimant appender.Claimant
 	wait     time.Duration // how long each session waits for another writer to leave
 	target   *target
-	streamID int64  // as the first session has found it
+	streamID int64  // the stream's id, as the first session has found it
 	inDoubt  *group // a group whose COMMIT got no answer
 	done     receipt
 }
 
-// newWriter connects, and finds the stream. It does not claim it yet.
+// newWriter connects, and finds the stream. It does not claim the stream yet.
 func newWriter(ctx context.Context, cfg *pgx.ConnConfig, name string, wait time.Duration, warn func(string)) (*writer, error) {
 	w := &writer{claimant: appender.Claimant{Name: "walle append"}, wait: wait, done: receipt{Stream: name}}
 	w.Config, w.Stream.Name = cfg.Copy(), name

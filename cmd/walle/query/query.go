@@ -24,8 +24,9 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 )
 
-// Run runs statements in turn until one fails. A COPY FROM STDIN reads from the argument in. When ctx ends, the
-// running statement is cancelled, and Run still waits for its outcome. begin is called before each statement.
+// Run runs statements in turn until one fails. A COPY FROM STDIN reads from the given io.Reader. When ctx ends, the
+// running statement is cancelled, and Run still waits for its outcome. The function begin is called before each
+// statement.
 //
 // Only the first statement is retried, as client.Mover does, and only if it failed before it had any effect or output.
 // A later statement may rely on the session's settings, claims or transaction.

@@ -19,7 +19,7 @@ import (
 type Statement struct {
 	Text string
 	File string // "" if it is from the command line
-	Line int    // of the file, at which Text begins
+	Line int    // the line of the file at which Text begins
 }
 
 // Place returns a prefix for the messages about a statement: "FILE:LINE: ", or "".

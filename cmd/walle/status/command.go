@@ -20,7 +20,7 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// These are the exit codes of the verdicts other than well. They avoid 2, which Go's runtime uses, and 1, which any
+// These are the exit codes of the verdicts other than "well". They avoid 2, which Go's runtime uses, and 1, which any
 // command uses after an error.
 const (
 	ExitDegraded = 3

@@ -34,8 +34,8 @@ func inquire(ctx context.Context, cfg *pgx.ConnConfig) *inquiry {
 	return q
 }
 
-// verdict returns the first verdict other than down. A node that is cut off reports down even if the others work, so
-// down counts only if no host has a better verdict.
+// verdict returns the first verdict other than "down". A node that is cut off reports "down" even if the other nodes
+// work, so "down" counts only if no host has a better verdict.
 func (q *inquiry) verdict() (report, error) {
 	for len(q.got) < cap(q.answers) {
 		a := <-q.answers
@@ -50,8 +50,9 @@ func (q *inquiry) verdict() (report, error) {
 	return unanswered(q.got)
 }
 
-// complete adds to a verdict which failures the cluster survives, and what the other hosts say. Those hosts get the
-// rest of askTimeout. If the verdict came late they get more, because they are likely to be just as far away.
+// complete adds two things to a verdict: the failures that the cluster can survive, and the answers of the other
+// hosts. Those hosts get the rest of askTimeout. If the verdict came late, they get more time, because they are likely
+// to be just as far away.
 func (q *inquiry) complete(ctx context.Context, r *report) {
 	ctx, cancel := context.WithDeadline(ctx, q.began.Add(max(askTimeout, time.Since(q.began)*3/2)))
 	defer cancel()

@@ -91,7 +91,7 @@ func (r report) print(out output.Printer) error {
 	return err
 }
 
-// body has as many of the reasons and of the next steps as fit.
+// body returns the lines with the reasons and the next steps. It includes as many of them as fit on the screen.
 func (r report) body() []string {
 	var reasons, steps []string
 	for i, f := range r.Findings {

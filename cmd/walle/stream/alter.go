@@ -60,7 +60,7 @@ func (a *alteration) run(cmd *cobra.Command, conn *pgx.Conn, name string) error 
 	return output.New(cmd).Result(map[string]any{"stream": name, "altered": true}, "altered stream "+quote.Word(name))
 }
 
-// SetOrReset returns the clause of ALTER that sets some options, or else resets some.
+// SetOrReset returns the SET or RESET clause of an ALTER statement, for the given options.
 func SetOrReset(set Options, reset []string) string {
 	if len(set) > 0 {
 		return "SET " + set.SQL()

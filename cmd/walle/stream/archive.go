@@ -40,7 +40,8 @@ func (s summary) archiveLag() output.Cell {
 	return output.Plain.Cell(output.Count(max(0, *s.Tail-max(s.LastArchived, *s.First-1))))
 }
 
-// archiveProperties returns none for a stream that does not use the archive.
+// archiveProperties returns the properties that concern the archive. It returns none if the stream does not use the
+// archive.
 func (s summary) archiveProperties(location output.Property) []output.Property {
 	if !s.usesArchive() {
 		return nil
@@ -65,7 +66,7 @@ func (s archivedSummary) Columns() []output.Column {
 	return slices.Insert(s.summary.Columns(), archiveColumnsAt, output.Right("ARCHIVED"), output.Right("ARCHIVE LAG"))
 }
 
-// archiveColumnsAt is the position after COPIES.
+// archiveColumnsAt is the position of the archive's columns in the list: directly after the column COPIES.
 const archiveColumnsAt = 5
 
 func (s archivedSummary) Cells() []output.Cell {

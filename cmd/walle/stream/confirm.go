@@ -39,8 +39,8 @@ func (e extent) archivedBelow(id int64) string {
 
 func countEntries(n int64) string { return output.Count(n) + " " + plural.Form(n, "entry", "entries") }
 
-// confirm returns nil if the user agrees, by --yes or on the terminal. deed describes the change, and effects returns
-// the rest of that sentence: what the change does to other programs.
+// confirm returns nil if the user agrees, by --yes or on the terminal. The parameter deed describes the change, and
+// the function effects returns the rest of that sentence: what the change does to other programs.
 func (e extent) confirm(cmd *cobra.Command, conn *pgx.Conn, deed string, effects func() (string, error)) error {
 	if yes, _ := cmd.Flags().GetBool("yes"); yes {
 		return nil

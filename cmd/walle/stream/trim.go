@@ -87,7 +87,7 @@ func (t *trimming) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 		fmt.Sprintf("trimmed %s from %s, which now begins at id %d", countEntries(count), quote.Word(name), to))
 }
 
-// explainHeld gives the error about a hold a hint in terms of this command.
+// explainHeld adds a hint to an error about a consumer's hold. The hint is phrased in terms of this command.
 func explainHeld(err error) error {
 	if held, ok := errors.AsType[*pgconn.PgError](err); ok && held.Code == "55006" {
 		held.Hint = "Give --to at most that entry. To delete held entries anyway, add --force."

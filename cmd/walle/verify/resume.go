@@ -35,8 +35,8 @@ type progress struct {
 // time.
 const saveEvery = 2 * time.Second
 
-// loadProgress returns the progress of an earlier run with the same arguments, and sets resumed. If there is none, it
-// returns the progress of a new run.
+// loadProgress returns the progress of an earlier run with the same arguments, and sets the result resumed to true. If
+// there is none, it returns the progress of a new run.
 func loadProgress(o options, s *store.Store) (st *progress, resumed bool, err error) {
 	fresh := &progress{Node: s.Identity().NodeID, Mark: s.FoundMark(), Asked: o.streams, Began: time.Now(), path: o.resume}
 	if o.restart {

@@ -68,7 +68,7 @@ func (p program) execute(ctx context.Context, e walle.Entry) (lead.Outcome, erro
 }
 
 // wasInterrupted reports whether a command has died of a signal that also ends the worker: a service manager's SIGTERM
-// to all processes, or the SIGPIPE of their common output.
+// to all processes, or a SIGPIPE from the output that the command shares with the worker.
 func wasInterrupted(o lead.Outcome) bool {
 	const fromShell = 128
 	return !o.Stopped && slices.ContainsFunc([]syscall.Signal{syscall.SIGTERM, syscall.SIGPIPE}, func(s syscall.Signal) bool {

@@ -145,8 +145,8 @@ func (i *Instance) Do(method, path, body string) (status int, answer string) {
 	return status, answer
 }
 
-// AwaitTrim calls write until the stream has lost the entry that comes next now, so that a replica that is down
-// needs a snapshot.
+// AwaitTrim calls the function write until a trim has removed the entry that was next to be appended at the time of
+// the call. A replica that is down then needs a snapshot to catch up.
 func AwaitTrim(t testing.TB, url, stream string, write func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)

@@ -59,9 +59,9 @@ func (a *Appender) Connect(ctx context.Context) error {
 	return err
 }
 
-// Retry calls try until it succeeds, or fails with an error that another session would get too. Between calls, Retry
-// closes the session, so try has to connect again. The claim is not released, and its lease keeps other writers away
-// meanwhile.
+// Retry calls the function try until that function succeeds, or fails with an error that another session would get
+// too. Between calls, Retry closes the session, so try has to connect again. The claim is not released, and its lease
+// keeps other writers away meanwhile.
 func (a *Appender) Retry(ctx context.Context, try func() (progressed bool, err error)) error {
 	delay := backoff.Delay{Min: 20 * time.Millisecond, Max: time.Second}
 	var firstFailure time.Time

@@ -45,7 +45,8 @@ type Claimant struct {
 	attempt int64
 }
 
-// Claim makes the session the stream's writer. With wait, it waits for another writer up to lock_timeout.
+// Claim makes the session the stream's writer. If wait is set and the stream has another writer, Claim waits for at
+// most lock_timeout.
 func (a *Appender) Claim(ctx context.Context, c *Claimant, wait bool) error {
 	if c.token == "" {
 		c.token = rand.Text()
@@ -85,12 +86,14 @@ func (a *Appender) Identify(ctx context.Context) error {
 	return err
 }
 
-// Enter makes the session ready to append: it claims the stream unless that is shared, and fills in all of a.Stream.
+// Enter makes the session ready to append: it claims the stream, unless the stream is shared, and fills in all of
+// a.Stream.
 func (a *Appender) Enter(ctx context.Context, c *Claimant, wait bool) error {
 	s := &a.Stream
 	err := a.Claim(ctx, c, wait)
 	if wait && client.Code(err) == "55P03" {
-		// Retry without waiting, for an error that names the writer or the lack of a majority.
+		// Claim again without waiting, to get an error that names the current writer or reports the lack of a
+		// majority.
 		err = a.Claim(ctx, c, false)
 	}
 	if client.Code(err) == "42809" {

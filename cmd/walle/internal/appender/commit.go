@@ -39,7 +39,8 @@ func (a *Appender) Commit(ctx context.Context) error {
 	return err
 }
 
-// CommitShared is Commit for a shared stream, and returns the batch's last entry, which is not known earlier.
+// CommitShared is like Commit, for a shared stream. It returns the id of the batch's last entry, which is not known
+// before the commit.
 func (a *Appender) CommitShared(ctx context.Context) (last int64, err error) {
 	const notOfCounter = "set_config('walle_client.tables_as_streams', 'on', true)"
 	results, err := a.Conn.PgConn().Exec(ctx, "COMMIT; SELECT lastval() FROM "+notOfCounter).ReadAll()

@@ -17,7 +17,7 @@ func newMatcher[T comparable](wanted []T) *matcher[T] {
 	return m
 }
 
-// next reports whether v completes the sequence. It must not be called after that.
+// next reports whether v completes the sequence. It must not be called again once it has returned true.
 func (m *matcher[T]) next(v T) bool {
 	for m.matched > 0 && m.wanted[m.matched] != v {
 		m.matched = m.border[m.matched]

@@ -43,7 +43,7 @@ type Group struct {
 	rows []digest
 }
 
-// Add adds a row: its Columns as a query returns them, in binary format.
+// Add adds a row to the group. The values are those of g.Columns as a query returns them, in binary format.
 func (g *Group) Add(values [][]byte) { g.rows = append(g.rows, digestOf(values)) }
 
 // Find searches for the first run of consecutive entries that have the group's values, and returns the run's last

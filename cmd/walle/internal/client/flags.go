@@ -41,7 +41,8 @@ func (f Flags) Config(notice func(string)) (*pgx.ConnConfig, error) {
 	return f.config(parameters{"dbname": database}, notice)
 }
 
-// config is Config with defaults for the parameters that neither the flags, the environment nor a service set.
+// config is like Config, but also takes defaults. A default applies to a parameter that is not set by the flags, the
+// environment or a service.
 func (f Flags) config(defaults parameters, notice func(string)) (*pgx.ConnConfig, error) {
 	if f.DSN == "" && os.Getenv("PGHOST")+os.Getenv("PGPORT")+os.Getenv("PGSERVICE") == "" {
 		f.DSN, defaults["user"] = demoDSN, superuser

@@ -17,7 +17,7 @@ type Mover struct {
 	warn func(string)
 }
 
-// NewMover connects. warn, unless nil, is told of each move.
+// NewMover opens the first session. If the function warn is not nil, the Mover calls it at each move.
 func NewMover(ctx context.Context, cfg *pgx.ConnConfig, warn func(string)) (*Mover, error) {
 	conn, err := Connect(ctx, cfg)
 	return &Mover{Conn: conn, cfg: cfg, warn: warn}, err
@@ -56,7 +56,7 @@ func (m *Mover) Do(ctx context.Context, work func() error) error {
 	}
 }
 
-// skipping returns a copy of cfg that does not log in at the address skipped. It compares the connection's remote
+// skipping returns a copy of cfg that does not log in at the given address. It compares the connection's remote
 // address rather than the host name, because one name may stand for several nodes, and several names for one node.
 func skipping(cfg *pgx.ConnConfig, skipped net.Addr) *pgx.ConnConfig {
 	dial := cfg.DialFunc

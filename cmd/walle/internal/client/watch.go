@@ -42,7 +42,7 @@ func dialWatched(ctx context.Context, dial pgconn.DialFunc, network, address str
 	return c, nil
 }
 
-// watch closes the connection once neither it nor a probe gets an answer.
+// watch closes the connection if the node answers neither on this connection nor on that of a probe.
 func (c *watchedConn) watch(ctx context.Context, every time.Duration, probeTimesOut func() bool) {
 	for {
 		before := c.received.Load()

@@ -31,7 +31,8 @@ var Err = errors.New("interrupted")
 // itself, the channel shows the signal without waiting for a goroutine to run.
 type receivedKey struct{}
 
-// Context returns a context that ends with the first signal. After that, or after stop, a signal kills the process.
+// Context returns a context that ends with the first signal. After that signal, or after a call of stop, a signal
+// kills the process.
 func Context() (ctx context.Context, stop func()) {
 	signals, received := []os.Signal{os.Interrupt, syscall.SIGTERM}, make(chan os.Signal, 1)
 	ctx, cancel := signal.NotifyContext(context.WithValue(context.Background(), receivedKey{}, received), signals...)

@@ -89,7 +89,7 @@ func (p Printer) Line(style Style, text string) error {
 	return err
 }
 
-// Result prints the outcome of a change: the sentence, or with --json the value.
+// Result prints the outcome of a change. It prints the given sentence or, with --json, the given value.
 func (p Printer) Result(value any, sentence string) error {
 	if p.JSON {
 		return p.Object(value)

@@ -22,7 +22,8 @@ func Left(title string) Column { return Column{Title: title} }
 func Right(title string) Column { return Column{Title: title, Right: true} }
 
 const (
-	// A longer value does not widen its column, but shifts the rest of its own row; unused if the table has to fit.
+	// A value that is longer than maxPadding does not widen its column, but shifts the rest of its own row. The limit
+	// does not apply if the table has to fit the printer's width.
 	maxPadding = 60
 
 	// A live table holds rows back to find the widths of its columns, but only within these limits.
@@ -30,7 +31,7 @@ const (
 	liveBytes = 256 << 10
 )
 
-// Table aligns rows, and makes them fit the printer's width. It prints nothing if there are none.
+// Table aligns rows, and makes them fit the printer's width. It prints nothing if there are no rows.
 type Table struct {
 	printer Printer
 	columns []Column
@@ -131,8 +132,8 @@ func Rows[R Row](p Printer, rows []R) error {
 	return t.Flush()
 }
 
-// List prints objects: with --json as they are, and otherwise as a table of R. If there are none, a terminal gets the
-// sentence ifEmpty.
+// List prints objects: with --json as they are, and otherwise as a table of R. If there are none, and the output is a
+// terminal, List prints the sentence in the parameter ifEmpty.
 func List[R Row](p Printer, objects []json.RawMessage, ifEmpty string) error {
 	if len(objects) == 0 && p.Terminal && !p.JSON {
 		return p.Line(Plain, ifEmpty)

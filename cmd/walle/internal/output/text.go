@@ -90,7 +90,7 @@ func Optional[T any](value *T, format func(T) string) Cell {
 	return Plain.Cell(format(*value))
 }
 
-// Text is a text that may be null or empty.
+// Text returns the cell for a text that may be null or empty.
 func Text(text string) Cell {
 	if text == "" {
 		return Unknown

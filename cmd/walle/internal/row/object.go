@@ -190,7 +190,7 @@ func (m Member) IsString() bool { return m.JSON[0] == '"' }
 // IsNumber reports whether the value is a number of JSON.
 func (m Member) IsNumber() bool { return m.JSON[0] == '-' || m.JSON[0] >= '0' && m.JSON[0] <= '9' }
 
-// Text returns the value as the input of a type.
+// Text returns the value as input text for the type t.
 func (m Member) Text(t datum.OID) (text string, null bool, err error) {
 	switch {
 	case m.bytea != "":

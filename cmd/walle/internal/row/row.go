@@ -29,8 +29,8 @@ type Row struct {
 // Declared returns the declared columns of a row that has all columns of its stream.
 func (r Row) Declared() Row { return Row{r.Fields[systemColumns:], r.Values[systemColumns:], r.Types} }
 
-// Line returns the value of a row with one column, without a line ending. If a reader of lines would get another
-// value, obstacle says why, in words that can follow "the value".
+// Line returns the value of a row with one column, without a line ending. If the line could not be read back as the
+// same value, the result obstacle says why, in words that can follow "the value".
 func (r Row) Line() (line []byte, obstacle string) {
 	switch line = bytesOf(r.Fields[0].DataTypeOID, r.Values[0]); {
 	case line == nil:

@@ -34,7 +34,7 @@ type Checker struct {
 	read       []column // the given columns that the checks read
 	defaults   []string // the other columns that the checks read, as items of a select list
 
-	labels []string // of the rows that are yet to be tested
+	labels []string // the labels of the rows that are yet to be tested
 	values [][]byte // the values of those rows, one for each column in read
 	size   int      // of values, in bytes
 }

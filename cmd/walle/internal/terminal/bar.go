@@ -43,7 +43,7 @@ func NewByteBar(out io.Writer) *Bar { return &Bar{out: out, terminal: Is(out), b
 // Again returns a bar for the next part of the run.
 func (b *Bar) Again() *Bar { return &Bar{out: b.out, terminal: b.terminal, bytes: b.bytes} }
 
-// Start starts the measurement. done is the part of the total that earlier runs have completed.
+// Start starts the measurement. The parameter done is the part of the total that earlier runs have completed.
 func (b *Bar) Start(done, total uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -56,7 +56,8 @@ func (b *Bar) startLocked(done, total uint64) {
 	b.shown = b.began
 }
 
-// Add records that n more are done, and updates the display if it is time to. what describes the current work.
+// Add records that n more entries or bytes are done, and updates the display if an update is due. The parameter what
+// describes the current work.
 func (b *Bar) Add(n uint64, what string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -27,7 +27,8 @@ func shortYear(c *datum.Codec, text string) (year int, ok bool) {
 	return year, year >= 1970 && year < 2070 && !strings.Contains(text, digits) && strings.Contains(text, digits[2:])
 }
 
-// yearSince returns the first year from first on that has the same last two digits as year.
+// yearSince returns the earliest year that has the same last two digits as the given year and is not before the
+// parameter first.
 func yearSince(first, year int) int { return first + ((year-first)%100+100)%100 }
 
 // checkCentury refuses a two-digit year whose century is in doubt. v is the text parsed as type t.

@@ -62,7 +62,7 @@ func (c *Converter) Survey(source Source, yield func([]byte) bool) (undecided bo
 // ErrStopped means that the consumer needs no more rows.
 var ErrStopped = errors.New("stopped")
 
-// Rows calls yield with each row until that returns false. A row is valid only during the call. Several calls may run
+// Rows calls yield with each row until yield returns false. A row is valid only during the call. Several calls may run
 // at the same time.
 func (c *Converter) Rows(source Source, yield func(row []byte) bool) error {
 	return c.newPass().run(source, yield)
@@ -234,9 +234,10 @@ func (p *pass) match(cells []cell) (err error) {
 	return err
 }
 
-// columnOf checks i, the result of names.find for a field of the current record, and returns the column to use.
+// columnOf checks the index i, which names.find has returned for a field of the current record. It returns the column
+// to use.
 func (p *pass) columnOf(field string, i int) (int, error) {
-	// Another field has the column's exact name, as "id" displaces "_id".
+	// A field is displaced if another field has the column's exact name. For example, "id" displaces "_id".
 	displaced := i >= 0 && p.columns[i].exactIn == p.record && field != p.columns[i].Name
 	switch {
 	case i == noColumn && p.omitted.has(field):
@@ -264,7 +265,7 @@ func (p *pass) columnOf(field string, i int) (int, error) {
 	return i, nil
 }
 
-// convert makes p.row of a record.
+// convert converts a record, and stores the result in p.row.
 func (p *pass) convert(r record) error {
 	p.line, p.buf = r.line, borrowed.Reuse(p.buf)
 	p.record++

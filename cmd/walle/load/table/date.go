@@ -98,8 +98,8 @@ func hasSignAfterLetter(text string) bool {
 	return false
 }
 
-// lostPart names the information in text that is lost in kept, the text's value as type t. It returns "" if nothing is
-// lost.
+// lostPart names the information that is lost when text is converted to type t. The parameter kept is the result of
+// that conversion. lostPart returns "" if nothing is lost.
 func lostPart(utc *datum.Codec, t datum.OID, text string, kept int64) string {
 	switch t {
 	case datum.TimeOID: // timestamps count from this day
@@ -131,7 +131,7 @@ var dateShape = regexp.MustCompile(`^(?:[A-Za-z]{3,9},? )?(?:` +
 	`\d\d?[ -][A-Za-z]{3,9}[ -]\d{4}|\d\d?-[A-Za-z]{3}-\d\d|[A-Za-z]{3,9} \d\d?,? \d{4})` +
 	`(?:(?:T|,? )(\d\d?:\d\d(?::\d\d(?:\.\d{1,6}0*)?)?(?: ?[AaPp][Mm])?)( ?(?:Z|UTC|GMT|[-+]\d\d(?::?\d\d)?))?)?$`)
 
-// dateType returns the type that holds all of a text, or 0.
+// dateType returns the type of date or time that can hold the text without loss, or 0 if there is none.
 func (c calendar) dateType(text string) datum.OID {
 	parts := dateShape.FindStringSubmatch(text)
 	if parts == nil {

@@ -18,7 +18,7 @@ import (
 const maxColumns = 1600
 
 // Designer chooses the columns of a new stream from all values of its files. A column gets a type other than text only
-// if that holds each value without loss.
+// if that type holds each value without loss.
 type Designer struct {
 	options  Options
 	calendar calendar
@@ -38,7 +38,7 @@ type sketch struct {
 	typ      datum.OID // 0 before the first value. Numbers are numeric until the end
 	possible Notations // the notations that fit all numbers so far
 	inexact  Notations // the notations in which some number is not a bigint
-	typed    bool      // some value is more than text
+	typed    bool      // some value has a type other than text
 	reason   string    // why the type is text
 	list     string    // the first number that may be a list, with its line
 	noList   bool      // a separator shows that the values are numbers
@@ -63,7 +63,7 @@ func NewDesigner(o Options) *Designer {
 	return &Designer{options: o, calendar: newCalendar(nil), names: newNames(), crowded: make(map[string]bool)}
 }
 
-// Add reads a file. It calls yield with nil for each row, and stops if that returns false.
+// Add reads a file. It calls yield with nil for each row, and stops if yield returns false.
 func (d *Designer) Add(source Source, yield func([]byte) bool) error {
 	f, err := open(source, d.options, nil, false)
 	if err != nil {
@@ -216,7 +216,7 @@ func (s *sketch) addSpelling(c cell) {
 	}
 }
 
-// commonType returns the type that holds the values of two types. a may be 0.
+// commonType returns a type that can hold the values of both given types. The first type may be 0.
 func commonType(a, b datum.OID) datum.OID {
 	either := func(t datum.OID) bool { return a == t || b == t }
 	switch {

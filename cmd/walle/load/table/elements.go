@@ -75,7 +75,8 @@ func (r *elementReader) lineAt(offset int64) int {
 	return r.breaks + 1
 }
 
-// peek returns the next element until discard is called, or io.EOF.
+// peek returns the next element, or io.EOF if there is none. It keeps returning the same element until discard is
+// called.
 func (r *elementReader) peek() (line, error) {
 	if !r.peeked {
 		r.next, r.err = r.read()

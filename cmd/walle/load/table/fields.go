@@ -81,9 +81,9 @@ func (f *Fields) note(field string) int {
 	return i
 }
 
-// noteObject notes whether a JSON object looks like a row. An exported entry is a row. So is an object with a key for
-// the JSON column, unless it has other keys and all of those are unknown. That exception exists because many documents
-// have a member such as "data".
+// noteObject notes whether a JSON object looks like a row. An exported entry is a row. An object with a key for the
+// JSON column is also a row, unless it has other keys and all of those are unknown. That exception exists because many
+// documents have a member such as "data".
 func (f *Fields) noteObject(o row.Object) {
 	known, unknown, hasDocument := 0, 0, false
 	for _, m := range slices.Concat(o.System, o.Members) {

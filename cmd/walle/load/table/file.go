@@ -64,8 +64,8 @@ type file struct {
 	totals   totals
 }
 
-// open reads a source up to its first row. columns is nil if the stream is yet to be created. documents says that the
-// stream's only column is JSON, so that an array on one line is a single value.
+// open reads a source up to its first row. columns is nil if the stream is yet to be created. The parameter documents
+// says that the stream's only column is JSON, so that an array on one line is a single value.
 func open(source Source, o Options, columns *names, documents bool) (*file, error) {
 	buffered := bufio.NewReader(source.Text)
 	source.Text = buffered

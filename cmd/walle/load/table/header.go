@@ -140,8 +140,8 @@ func (f *file) headerRecord() record {
 	return header
 }
 
-// best splits a record with each delimiter, and returns the candidate with the highest score. after is the number of
-// lines before the record. In a tie, the candidate with the most fields wins.
+// best splits a record with each delimiter, and returns the candidate with the highest score. The parameter after is
+// the number of lines before the record. In a tie, the candidate with the most fields wins.
 func (f *file) best(after int, score func([]cell) int) (best candidate, err error) {
 	for _, d := range f.delimiters() {
 		r, lines, splitErr := f.split(after, d, nil)
@@ -247,7 +247,7 @@ func (f *file) headerByNames(skip int, columns *names) (header candidate, err er
 		shown(first.text), columns))
 }
 
-// headerByShape returns the first record that fills more than half of the table's width.
+// headerByShape returns the first record in which more than half of the table's fields are not blank.
 func (f *file) headerByShape(skip int) (candidate, error) {
 	sample, width := f.sample(skip)
 	most := 0
@@ -286,9 +286,9 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 	return candidate{}, cmp.Or(f.lines.failure(), err, errors.New("the file has no header"))
 }
 
-// secondHeader returns the line of the record after first, if that record looks like a header too. It must have only
-// words. In addition, either one of the words stands above a column of numbers or dates, or first is formatted
-// differently from the table.
+// secondHeader returns the line of the record that follows the first candidate, if that record looks like a header
+// too. It must have only words. In addition, either one of the words stands above a column of numbers or dates, or the
+// first candidate is formatted differently from the table.
 func (f *file) secondHeader(first candidate, rest []candidate) (line int, ok bool) {
 	rows := slices.DeleteFunc(slices.Clone(rest), func(c candidate) bool { return filled(c.cells) == 0 })
 	if len(rows) < 2 || slices.ContainsFunc(rows[0].cells, isValue) {

@@ -46,7 +46,7 @@ func isSurelyAbove(text string, data []string) bool {
 	return !slices.ContainsFunc(data, dateShape.MatchString) || looksLikeName(text) || dateName.MatchString(text)
 }
 
-// dateName matches the usual names of columns of dates, also within longer names.
+// dateName matches the usual names of date columns, even if such a name is only a part of a longer one.
 var dateName = regexp.MustCompile(`(?i)datum|zeit|fecha|дата|время|日期|时间|日付|日時|date$|timestamp|(^|\PL)(` +
 	`date|data|time|day|week|month|year|period|when|at|on|ts|dt|tag|monat|jour|mois|` +
 	`created|updated|modified|born|birth(day)?|dob|since|until|start|end|due|deadline|expiry|expires)($|\PL)`)

@@ -120,7 +120,7 @@ func (r *lineReader) discard(n int) {
 	r.kept, r.last = r.kept-n, cursor{index: -1, end: r.start}
 }
 
-// failure returns the error that has ended the text early, if it was met already.
+// failure returns the error that has ended the text early, if the reader has already reached that error.
 func (r *lineReader) failure() error {
 	if r.err == io.EOF {
 		return nil

@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// names finds the columns that fields are named after. An exact match wins. Otherwise only letters and digits count,
-// in any case: "Order ID" is order_id.
+// names finds the column that belongs to a field, by the field's name. An exact match wins. Otherwise only letters and
+// digits are compared, and case is ignored: "Order ID" matches order_id.
 type names struct {
 	all   []string
 	exact map[string]int

@@ -25,7 +25,7 @@ const (
 
 func (n Notations) first() int { return bits.TrailingZeros8(uint8(n)) }
 
-// readings has what a text means in each notation; "" where it is not valid.
+// readings holds the meaning of a text in each notation, or "" for a notation in which the text is not valid.
 type readings [3]string
 
 func (r readings) valid() (n Notations) {
@@ -37,7 +37,8 @@ func (r readings) valid() (n Notations) {
 	return n
 }
 
-// agree reports whether the text has the same meaning in all the given notations. It is false if among is empty.
+// agree reports whether the text has the same meaning in all the given notations. It is false if the set of notations
+// is empty.
 func (r readings) agree(among Notations) bool {
 	for i, meaning := range r {
 		if among&(1<<i) != 0 && meaning != r[among.first()] {
@@ -50,7 +51,7 @@ func (r readings) agree(among Notations) bool {
 // notationKind holds what differs between the notations of numbers and those of dates.
 type notationKind struct {
 	all      Notations
-	names    [3]string // of the notations, to follow "is read" or "is written"
+	names    [3]string // the names of the notations, worded to follow "is read" or "is written"
 	flag     string
 	question string
 }

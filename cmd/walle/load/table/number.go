@@ -15,7 +15,7 @@ var listShape = regexp.MustCompile(`^(0|[1-9]\d*)(,(0|[1-9]\d*))+$`)
 // dottedShape matches numbers with points that may as well be versions or article numbers: 12.300.400.
 var dottedShape = regexp.MustCompile(`^\d+(\.\d+){2,}$`)
 
-// readNumber returns a number as SQL writes it, for each notation in which the text is one.
+// readNumber returns a number as SQL writes it, for each notation in which the text is a valid number.
 func readNumber(text string) readings {
 	return readings{plainNumber(text, ".", ','), plainNumber(text, ",", '.')}
 }

@@ -33,7 +33,7 @@ func appendField(buf, value []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(buf, uint32(len(value))), value...)
 }
 
-// AppendCopyRow appends a row with all columns, for COPY. The stream may have gained some since the row was made.
+// AppendCopyRow appends a row with all columns, for COPY. The stream may have gained columns since the row was made.
 func AppendCopyRow(buf, row []byte, columns []Column) []byte {
 	buf = append(binary.BigEndian.AppendUint16(buf, uint16(len(columns))), row[2:]...)
 	for _, c := range columns[binary.BigEndian.Uint16(row):] {

@@ -10,19 +10,19 @@ import (
 // Tally accounts for the lines of files. Each line begins a row, or is counted in one of the other fields.
 type Tally struct {
 	Rows    int64
-	Headers int64 // the first one of each file
+	Headers int64 // only the first header of each file is counted
 	Above   int64 // lines above a header
 	Repeats int64 // later headers
 	Totals  int64
 	Empty   int64
 	Joined  int64 // lines that continue a quoted value
 
-	Line    int   // at which the last row begins, in its file
+	Line    int   // the line at which the last row begins in its file
 	Counter int64 // the greatest number that a row gives for a counter
 	leftOut []leftOut
 }
 
-// maxTold limits the fields that are named.
+// maxTold limits how many of the omitted fields are reported by name.
 const maxTold = 20
 
 // leftOut counts the values of a field that has no column. After maxTold fields, one last element counts all further

@@ -97,7 +97,8 @@ func (p *pass) timeOfDay(column *target, written string) (datum.Value, error) {
 	return p.parseWhole(column, 0, text)
 }
 
-// parseWhole reads dates or times, and refuses to drop what the column's type cannot hold, as PostgreSQL would.
+// parseWhole reads dates or times. PostgreSQL would drop any part of the text that the column's type cannot hold, but
+// parseWhole returns an error instead.
 func (p *pass) parseWhole(column *target, order int, text string) (datum.Value, error) {
 	if p.options.YearsFrom != 0 && datum.IsMoment(column.Type) {
 		text = withCentury(p.utc[order], text, p.options.YearsFrom)
@@ -121,7 +122,8 @@ func (p *pass) parseWhole(column *target, order int, text string) (datum.Value, 
 	return v, err
 }
 
-// checkWhole returns an error if v is less than what its text says, or has a century that the text does not show.
+// checkWhole returns an error if the value v lacks information that its text has, or has a century that the text does
+// not show.
 func (p *pass) checkWhole(column *target, order int, text string, v datum.Value) error {
 	t := cmp.Or(column.element, column.Type)
 	if part := lostPart(p.utc[order], t, text, v.Micros()); part != "" {

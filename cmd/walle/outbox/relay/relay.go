@@ -9,7 +9,8 @@ type Table interface {
 	Save(State, Batch) error
 	// Peek returns the visible rows that have the lowest ids.
 	Peek() (Batch, error)
-	// Take is Save for the batch of the last Peek, and deletes its rows in the same transaction.
+	// Take is like Save, for the batch that the last Peek returned. It also deletes the rows of that batch, in the
+	// same transaction.
 	Take(State, Batch) error
 }
 
@@ -19,8 +20,8 @@ type Stream interface {
 	Renew() error
 	// Mark returns the mark of an entry up to the claim's tail.
 	Mark(entry int64) (Mark, error)
-	// Stage checks a batch, and buffers it as the entries that follow entry after. Either the last entry is committed
-	// with the returned mark, or none of the entries is appended.
+	// Stage checks a batch, and buffers it as the entries that follow the given entry id. Either the last entry is
+	// committed with the returned mark, or none of the entries is appended.
 	Stage(after int64, batch Batch) (Mark, error)
 	// Commit appends the staged entries. After an error, the next claim decides the outcome.
 	Commit() error
@@ -90,8 +91,8 @@ func (r Relay) Forget(state State) (State, error) {
 	return state, r.Table.Save(state, Batch{})
 }
 
-// Accept is Resume for an operator who has seen a Conflict: it takes the stream as it is. The stored batch is appended
-// unless the stream is known to have it.
+// Accept replaces Resume when an operator has decided to go on despite a Conflict. It takes the stream as it is. The
+// stored batch is appended unless the stream is known to have it.
 func (r Relay) Accept() (State, error) {
 	old, batch, err := r.load()
 	if err != nil {
@@ -123,7 +124,8 @@ func (r Relay) load() (State, Batch, error) {
 	return state, batch, r.Stream.Renew()
 }
 
-// deliver appends a batch behind state.After, once store has made it durable in PostgreSQL (O2, O5).
+// deliver appends a batch after the entry state.After. It first calls the function store, which makes the batch
+// durable in PostgreSQL (O2, O5).
 func (r Relay) deliver(state State, batch Batch, store func(State, Batch) error) (_ State, err error) {
 	if state.End, err = r.Stream.Stage(state.After.Entry, batch); err != nil {
 		return State{}, err

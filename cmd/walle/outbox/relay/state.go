@@ -19,7 +19,7 @@ func (m Mark) is(other Mark) bool {
 type State struct {
 	Stream string `json:"stream_id"` // as in Claim; empty until the table is paired with a stream
 	Name   string `json:"stream"`    // for messages
-	Term   int64  `json:"term"`      // of the relay that wrote the state
+	Term   int64  `json:"term"`      // the term of the relay that wrote the state
 	After  Mark   `json:"after"`     // the entry before the stored batch
 	End    Mark   `json:"end"`       // the last entry of that batch; equal to After if there is none
 }

@@ -65,7 +65,7 @@ const (
 	loadsAtOnce = 96
 	// leastLoadBytes is how much the requests in progress may load together, even if the cache is smaller.
 	leastLoadBytes = 32 << 20
-	// loadTimeout limits how long a load may go without progress, including the wait for its turn.
+	// loadTimeout limits how long a load may go without progress, including the wait for its turn to send a request.
 	loadTimeout = 30 * time.Second
 	// itemOverhead is about the memory of an item without its value.
 	itemOverhead = 512

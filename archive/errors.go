@@ -52,7 +52,8 @@ type unreadableError struct {
 	entry replication.EntryID
 }
 
-// NoteUnreadable reports that the store has failed to return an entry, until RetryUnreadable has read it.
+// NoteUnreadable records a finding that the store has failed to return an entry. The finding stays open until
+// RetryUnreadable has read the entry.
 func (s *Service) NoteUnreadable(stream replication.StreamID, entry replication.EntryID, err error) {
 	s.Findings.Set(stream, Unreachable, unreadableError{err, entry})
 }

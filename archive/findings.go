@@ -54,7 +54,7 @@ type findingKey struct {
 	trouble Trouble
 }
 
-// Set records a finding, or its end if err is nil.
+// Set records a finding, or closes the finding if err is nil.
 func (f *Findings) Set(stream replication.StreamID, t Trouble, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

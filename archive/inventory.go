@@ -82,7 +82,8 @@ func (r Root) streams(ctx context.Context) ([]replication.StreamID, error) {
 
 var errNoRecord = errors.New("the stream's record is missing")
 
-// recordAttempts allows for a running cluster, which may replace a record between its listing and its reading.
+// recordAttempts is how often a record is looked for. One attempt is not enough, because a running cluster may replace
+// a record after it was listed and before it is read.
 const recordAttempts = 5
 
 func (h *Holding) readRecord(ctx context.Context) error {
@@ -136,7 +137,8 @@ func (h Holding) Manifest() object.Manifest {
 }
 
 // Scan reads an object and passes its entries to use, a frame at a time, until use returns false. The entries are
-// valid only during that call. before is the entry that the object must follow, or zero if that entry is unknown.
+// valid only during that call. The parameter before is the entry that the object must follow, or zero if that entry is
+// unknown.
 func (f Folder) Scan(ctx context.Context, n object.Name, before replication.Position, use func([]replication.Entry) bool) error {
 	data, err := f.getRange(ctx, n, object.Range{Length: n.Size})
 	if err != nil {

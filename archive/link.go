@@ -17,7 +17,8 @@ import (
 // chains of the objects after the last page. Each such list comes from a single history. So if one chain in a list
 // is known to be the stream's, all earlier chains in the list are too, whichever cluster wrote it.
 
-// link picks the stream's objects from a listing. whole describes those objects as if they were one object.
+// link picks the stream's objects from a listing. The parameter whole describes those objects as if they were one
+// object.
 func (st *Stream) link(ctx context.Context, listed []object.Name, whole object.Name) (m object.Manifest, err error) {
 	var own ancestry
 	trusted := func(n object.Name) bool { return own[n.Chain] || (!st.Contested && survives(st.Desc, n)) }

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// errAbandoned returns the error for a read of an entry; nil unless it is abandoned.
+// errAbandoned returns the error for a read of an abandoned entry. It returns nil if entry id is not abandoned.
 func errAbandoned(d state.Desc, id replication.EntryID) error {
 	r, ok := d.Lost().At(id)
 	if !ok {
@@ -49,7 +49,8 @@ func (st *Stream) CheckHoles(m object.Manifest, want object.Span) error {
 	return nil
 }
 
-// NoteDamage makes damage a finding, unless its entries were abandoned. It ignores other errors.
+// NoteDamage records a finding if err reports damage, unless the damaged entries were abandoned. It ignores other
+// errors.
 func (s *Service) NoteDamage(id replication.StreamID, err error) {
 	d, _ := s.cfg.Catalog.Snapshot().StreamByID(id)
 	if damage, ok := errors.AsType[*DamageError](err); ok && !d.IsAbandoned(damage.First, damage.Last) {

@@ -53,8 +53,8 @@ func (s *Service) Manifest(ctx context.Context, st *Stream, want object.Span) (o
 	return s.ManifestStart(ctx, st, want, math.MaxInt)
 }
 
-// ManifestStart is like Manifest, for a caller that uses only the first few objects of the wanted entries. Later
-// pages are not expanded.
+// ManifestStart is like Manifest, for a caller that uses only the first objects of the wanted entries. The parameter
+// few says how many. Later pages are not expanded.
 func (s *Service) ManifestStart(ctx context.Context, st *Stream, want object.Span, few int) (object.Manifest, error) {
 	outline, err := s.outline(ctx, st, want)
 	if err != nil {
@@ -173,8 +173,8 @@ func (s *Service) listOutline(ctx context.Context, st *Stream) (object.Manifest,
 	return m, listing, err
 }
 
-// continued completes begun, the possibly empty beginning of an outline, with the later objects. It returns nil
-// unless the links lead from the catalog's Head back to begun (A1).
+// continued completes an outline by adding the later objects. The parameter begun is the outline's beginning, and may
+// be empty. It returns nil unless the links lead from the catalog's Head back to begun (A1).
 //
 // An archive of release 0.4, or one that has just moved, may have millions of objects and no pages. So each batch
 // of the listing except the last is turned into pages immediately. That bounds the memory, and lets a node that
@@ -202,7 +202,7 @@ func (s *Service) continued(ctx context.Context, st *Stream, begun object.Manife
 	return slices.Concat(begun, later), rest, nil
 }
 
-// endFrom describes the archived entries from first on as if they were one object.
+// endFrom describes the archived entries that begin with the entry first, as if they were one object.
 func (st *Stream) endFrom(first replication.EntryID) object.Name {
 	x := st.Extent()
 	return object.Name{First: max(first, x.First), Last: x.Last.ID, Chain: x.Last.Chain, Sum: x.Head}

@@ -15,9 +15,9 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// While an archive moves, neither location has all entries, and the former location never has them all again. A
-// restore has no catalog that could tell it so, and a recovered catalog may have missed the move. So each of the
-// two locations gets a note that names the other.
+// While an archive moves, neither location has all entries, and the former location will never again have all of them.
+// A restore has no catalog from which it could learn of the move, and a recovered catalog may have missed the move. So
+// each of the two locations gets a note that names the other.
 
 // MoveNote names the other location of a move. It has no URL if the cluster has left without a new location, or if
 // the note is damaged.

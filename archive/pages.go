@@ -16,8 +16,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Pages only save requests. A reader lists the objects of a page that is missing, damaged or outdated, and the archiver
-// writes it again. So pages need no verification, and a move, a restore and a recovery ignore them.
+// The only purpose of pages is to save requests. If a page is missing, damaged or outdated, a reader lists the page's
+// objects in the store, and the archiver writes the page again. So pages need no verification, and a move, a restore
+// and a recovery ignore them.
 
 func (f Folder) pages() string { return fmt.Sprintf("%s/pages/%d/", f.Cluster, f.Stream) }
 
@@ -108,8 +109,8 @@ func (s *Service) mayHavePages(st *Stream) bool {
 	return st.Extent().Last.ID >= replication.EntryID(s.pageObjects())
 }
 
-// WritePages puts the objects after a stream's last page into new pages, as far as they fill them. done is false if it
-// has to be called again.
+// WritePages puts the objects after a stream's last page into new pages, as long as there are enough objects to fill a
+// page. The result done is false if WritePages has to be called again.
 func (s *Service) WritePages(ctx context.Context, st *Stream) (done bool, err error) {
 	if !s.mayHavePages(st) || !st.writesPages {
 		return false, nil
@@ -146,9 +147,9 @@ func (s *Service) pageAhead(ctx context.Context, st *Stream, begun object.Manife
 // pagesAtOnce is how many pages are written at the same time.
 const pagesAtOnce = 10
 
-// addPages groups the objects in rest into new pages, appends those to pages, and stores them if this node may
-// write. It leaves at least spare objects ungrouped. It returns all pages and the remaining objects, even with an
-// error.
+// addPages groups the objects of the parameter rest into new pages, appends the new pages to the parameter pages, and
+// stores the new pages if this node may write. It leaves at least spare objects ungrouped. It returns all pages and
+// the remaining objects, even with an error.
 func (s *Service) addPages(ctx context.Context, st *Stream, pages, rest object.Manifest, spare int) (_, _ object.Manifest, _ error) {
 	var writing errgroup.Group
 	writing.SetLimit(pagesAtOnce)

@@ -89,7 +89,7 @@ func (s *scan) read(ctx context.Context, r reader, run engine.ArchiveRun) ([]rep
 	return entries, nil
 }
 
-// frame returns the entries of a frame that lie within in.trusted. There must be at least one.
+// frame returns the entries of a frame that lie within in.trusted. The frame must have at least one such entry.
 func (r reader) frame(ctx context.Context, in source, frame int) ([]replication.Entry, error) {
 	entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(in.name, in.index, frame))
 	if err != nil {
@@ -127,7 +127,8 @@ func (s *Service) Before(ctx context.Context, stream replication.StreamID, id re
 	})
 }
 
-// markIn returns the id, the chain and the time of an entry of an object, or of the entry before its first.
+// markIn returns the id, the chain and the time of entry id. That entry must be in object n, or come just before the
+// object's first entry.
 func (r reader) markIn(ctx context.Context, n object.Name, x *object.Index, id replication.EntryID) (replication.Entry, error) {
 	if id < n.First {
 		return replication.Entry{ID: x.Before.ID, Chain: x.Before.Chain, AppendedAt: x.Before.AppendedAt}, nil
@@ -171,8 +172,8 @@ func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, f
 	})
 }
 
-// manifestAt returns the outline of the entries in all. The first page that reaches the time wall is expanded into
-// its objects.
+// manifestAt returns the outline of the entries in the span all. The first page that reaches the time wall is expanded
+// into its objects.
 func (r reader) manifestAt(ctx context.Context, all object.Span, wall int64) (object.Manifest, error) {
 	m, err := r.outline(ctx, r.stream, all)
 	m = m.Within(all)
@@ -184,7 +185,8 @@ func (r reader) manifestAt(ctx context.Context, all object.Span, wall int64) (ob
 	return m.Within(all), err
 }
 
-// firstSince returns the first entry in rest that is not older than wall, or rest.Last+1 if there is none.
+// firstSince returns the first entry of the span rest that is not older than the time wall, or rest.Last+1 if there is
+// none.
 func (r reader) firstSince(ctx context.Context, rest object.Span, wall int64) (replication.EntryID, error) {
 	for rest.First <= rest.Last {
 		entries, err := fromAny(ctx, r, rest.First, func(in source) ([]replication.Entry, error) {

@@ -12,8 +12,8 @@ import (
 // aheadMax is how many frames a scan reads ahead. With 100 ms for a request, that is enough for 300 MB/s.
 const aheadMax = 64
 
-// lookahead starts to load what a scan will need next. A frame can be requested only once its index has arrived, and the
-// index only once its page has, so the scan calls advance whenever one of those arrives.
+// lookahead starts to load what a scan will need next. A frame can be requested only once its index has arrived, and
+// the index only once its page has arrived, so the scan calls advance whenever one of those arrives.
 type lookahead struct {
 	window  *window
 	stream  *Stream
@@ -72,7 +72,7 @@ func (a *lookahead) deepest(ctx context.Context, id replication.EntryID) (p part
 	}
 }
 
-// after returns the first entry beyond passed that the scan wants, in the scan's direction.
+// after returns the first entry that the scan wants beyond the span passed, in the scan's direction.
 func (a *lookahead) after(passed object.Span) (id replication.EntryID, ok bool) {
 	switch run := &a.run; {
 	case run.Only != nil:

@@ -77,7 +77,8 @@ func sumOf(data []byte) string { return fmt.Sprintf("%016x", xxhash.Sum64(data))
 // ErrNotListed means that the store does not list an object yet that was just written.
 var ErrNotListed = errors.New("the store does not list a new object yet")
 
-// PutRecord writes a record, and returns the list of the stream's records once a recovery would find it.
+// PutRecord writes a record, and waits until a recovery would find that record. It then returns the list of the
+// stream's records.
 func (f Folder) PutRecord(ctx context.Context, r Record) (Records, error) {
 	data, err := json.Marshal(r)
 	if err != nil {

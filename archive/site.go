@@ -46,7 +46,8 @@ func (r Root) registered(ctx context.Context) (nodes []replication.NodeID, err e
 	return nodes, err
 }
 
-// UnregisterExcept removes the registrations of all other nodes. Their disks then give no right to the archive.
+// UnregisterExcept removes the registrations of all nodes that are not listed in keep. The disks of those nodes then
+// give no right to the archive.
 func (r Root) UnregisterExcept(ctx context.Context, keep ...replication.NodeID) error {
 	nodes, err := r.registered(ctx)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 // So before a reader reports damage, it tries the other objects with its entry: the stand-ins. Their chains must prove
 // that they are from the stream's history (A5).
 
-// source is an object to read from. Only the entries in trusted are known to be the stream's.
+// source is an object to read from. Only the entries in the field trusted are known to be the stream's.
 type source struct {
 	name    object.Name
 	index   *object.Index

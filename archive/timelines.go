@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// timelinesAtOnce is how many files of timelines are written at the same time. A new location needs many.
+// timelinesAtOnce is how many files of timelines are written at the same time. A new location needs many such files.
 const timelinesAtOnce = 16
 
 func (r Root) timelines() string { return r.Cluster + "/timelines/" }

@@ -25,7 +25,7 @@ type Traffic struct {
 // Use is what some reads have taken from the archive. Entries from the cache cost no requests and no bytes.
 type Use struct{ Entries, Requests, Bytes int64 }
 
-// Await returns once all that was read ahead has arrived, or ctx has ended.
+// Await returns once all read-ahead requests have finished, or ctx has ended.
 func (t *Traffic) Await(ctx context.Context) {
 	for t.loading.Load() > 0 && ctx.Err() == nil {
 		backoff.Sleep(ctx, 5*time.Millisecond)
@@ -57,7 +57,7 @@ func TrafficOf(ctx context.Context) *Traffic {
 	return t
 }
 
-// count applies add to t, and to the Traffic of ctx.
+// count calls the function add with t, and with the Traffic of ctx.
 func (t *Traffic) count(ctx context.Context, add func(*Traffic)) {
 	add(t)
 	if own := TrafficOf(ctx); own != nil {

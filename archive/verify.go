@@ -34,7 +34,7 @@ type verifyRequest struct {
 	Caller   replication.NodeID // two members may upload the same object
 }
 
-// verdict is the answer of all calls. An empty answer must not pass for a success.
+// verdict is the answer of the calls that only succeed or fail. An empty answer must not be mistaken for a success.
 type verdict struct {
 	OK      bool
 	Problem string
@@ -92,8 +92,8 @@ func (s *Service) serveVerifying(_ context.Context, req verifyRequest) (advances
 	return ok && advanced.(*atomic.Bool).Swap(false)
 }
 
-// verifiers lists the connected nodes that may verify an object: the other members, or if there are none, the other
-// nodes, or else this one.
+// verifiers lists the connected nodes that may verify an object. These are the other members of the stream. If there
+// are none, they are the other nodes of the cluster. The last resort is this node itself.
 func (s *Service) verifiers(snapshot *state.Snapshot, config replication.Configuration) []replication.NodeID {
 	self := []replication.NodeID{s.cfg.Self}
 	for _, nodes := range [][]replication.NodeID{config.Nodes(), snapshot.Remaining()} {
@@ -104,14 +104,14 @@ func (s *Service) verifiers(snapshot *state.Snapshot, config replication.Configu
 	return self
 }
 
-// connected returns the connected ones among some nodes, beginning with a random one.
+// connected returns those of the given nodes that are connected, beginning with a random node.
 func (s *Service) connected(nodes []replication.NodeID) []replication.NodeID {
 	turn := s.cfg.Random() % uint64(max(1, len(nodes)))
 	return slices.DeleteFunc(slices.Concat(nodes[turn:], nodes[:turn]), func(n replication.NodeID) bool { return !s.cfg.Alive(n) })
 }
 
-// ask calls method on a node. If the node is this one, ask calls the function here instead. The caller sets the
-// timeout.
+// ask calls method on a node. If the node is this one, ask calls the local function that is passed as the parameter
+// here. The caller sets the timeout.
 func ask[Request any](
 	ctx context.Context, s *Service, node replication.NodeID, method rpc.Method[Request, verdict],
 	here func(context.Context, Request) verdict, req Request,

@@ -8,10 +8,10 @@ import (
 	"github.com/walle-log/walle/archive/object"
 )
 
-// window is what one scan has read ahead. The cache keeps it until the scan has passed it. Otherwise scans would push out
-// each other's frames just before their use, and download them again and again.
+// window is what one scan has read ahead. The cache keeps each part of the window until the scan has passed that part.
+// Otherwise scans would push out each other's frames just before their use, and download them again and again.
 //
-// Half of the cache is for windows, in equal shares. The cache's mutex guards them.
+// Half of the cache is for windows, in equal shares. The cache's mutex guards all windows.
 type window struct {
 	cache *cache
 	held  []holding
@@ -27,7 +27,8 @@ type holding struct {
 // idleWindow is the pause after which a scan loses its window. A cursor may stay open for days.
 const idleWindow = 30 * time.Second
 
-// move releases the parts that hold none of the entries in left, which the scan has yet to read.
+// move releases the parts that hold none of the entries that the scan has yet to read. The parameter left is the span
+// of those entries.
 func (w *window) move(left object.Span) {
 	c := w.cache
 	c.mu.Lock()

@@ -51,8 +51,8 @@ func (e *Engine) greatestTerm(ctx context.Context, id replication.StreamID, conf
 	return term
 }
 
-// Before returns the position and the time of the entry before first. The entry first must be archived, or be the
-// first entry on the members. Before fails with KindTrimmed if first has been trimmed.
+// Before returns the position and the time of the entry that precedes the parameter first. The entry with the id first
+// must be archived, or be the first entry on the members. Before fails with KindTrimmed if first has been trimmed.
 func (t *Tiers) Before(ctx context.Context, id replication.StreamID, config replication.Configuration, first replication.EntryID) (replication.Entry, error) {
 	base, err := t.localBase(ctx, id, config, first)
 	if err != nil || base.ID < max(first, 1) {

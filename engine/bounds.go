@@ -81,7 +81,7 @@ func (e *Engine) acknowledged(id replication.StreamID) replication.EntryID {
 	return 0
 }
 
-// raise sets the counter at to id, unless it is already higher.
+// raise sets a counter to id, unless the counter is already higher.
 func raise(at *atomic.Uint64, id replication.EntryID) {
 	for have := at.Load(); have < uint64(id) && !at.CompareAndSwap(have, uint64(id)); have = at.Load() {
 	}
@@ -148,7 +148,7 @@ func (e *Engine) LastMissing(id replication.StreamID) replication.EntryID {
 	return 0
 }
 
-// WaitCommit waits until this node knows that an entry above after is committed, and
+// WaitCommit waits until this node knows that an entry with an id greater than the parameter after is committed, and
 // returns the commit.
 func (e *Engine) WaitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID) (replication.EntryID, error) {
 	return e.waitCommit(ctx, id, config, after, func() bool { return false })
@@ -169,7 +169,7 @@ func (e *Engine) WatchCommit(ctx context.Context, id replication.StreamID, confi
 }
 
 // awaitCommitted waits until this node learns of the commit of an entry that is known to be committed. It fails if no
-// member that knows of the commit answers in time. See waitCommit for needless.
+// member that knows of the commit answers in time. See waitCommit for the parameter needless.
 func (e *Engine) awaitCommitted(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, entry replication.EntryID, needless func() bool,
 ) (replication.EntryID, error) {
@@ -185,7 +185,7 @@ func (e *Engine) awaitCommitted(
 	return commit, err
 }
 
-// waitCommit is like WaitCommit, but also ends once needless returns true.
+// waitCommit is like WaitCommit, but also ends once the function needless returns true.
 func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, needless func() bool) (replication.EntryID, error) {
 	if e.acknowledged(id) > after {
 		// The entry is committed, but perhaps by a sequencer whose link to this node is broken. Other members know of it.
@@ -211,8 +211,8 @@ func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config
 	}
 }
 
-// waitReplica waits until the commit of one replica exceeds after, or until wait has passed. It watches this node's
-// replica. If there is none, or its disk is stalled or full, it asks another member.
+// waitReplica waits until the commit of one replica exceeds the parameter after, or until the duration wait has
+// passed. It watches this node's replica. If there is none, or its disk is stalled or full, it asks another member.
 func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	if b, ok := e.Tiers.Local(id); ok && b.Commit > after {
 		return b, nil
@@ -240,9 +240,9 @@ func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, confi
 	return b, err
 }
 
-// localBounds waits until the commit of this node's replica is above after, or until wait
-// has passed, and returns its bounds. If the disk is stalled or full, it returns early, so that the caller can
-// ask another member.
+// localBounds waits until the commit of this node's replica exceeds the parameter after, or until the duration wait
+// has passed. It returns the replica's bounds. If the disk is stalled or full, it returns early, so that the caller
+// can ask another member.
 func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	over := time.NewTimer(wait)
 	defer over.Stop()
@@ -329,8 +329,8 @@ func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, conf
 	return Bounds{}, failed
 }
 
-// ask sends m to all nodes of config, and returns once a majority has answered. If all is set, it waits for every
-// node instead. In either case it gives up after the question timeout.
+// ask sends m to all nodes of config, and returns once a majority has answered. If the parameter all is true, it waits
+// for every node instead. In either case it gives up after the question timeout.
 func (e *Engine) ask(ctx context.Context, id replication.StreamID, config replication.Configuration, m replication.Message, all bool) node.Answers {
 	ctx, cancel := context.WithTimeout(ctx, e.Patience.question())
 	defer cancel()

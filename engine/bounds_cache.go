@@ -47,14 +47,16 @@ type boundsCache struct {
 	// complete is true if, at some moment since the node's start, bounds included everything
 	// that had been acknowledged before that moment.
 	complete bool
-	// until is when a read has to ask again. It has to ask earlier if links is closed.
+	// until is the time at which a read has to ask the members again. A read has to ask earlier if the channel links
+	// is closed.
 	until    replication.Time
 	links    <-chan struct{} // closed once a link has changed
 	renewing bool            // renew was started for this value of until
-	// first is the lowest entry kept, as this node knew it before the last question that a majority answered.
+	// first is the stream's first entry, as this node knew it before it asked the last question that a majority
+	// answered.
 	first replication.EntryID
-	// firstSince is when first got its value, and askedAt is when that last question was asked. Both are wall-clock
-	// times in microseconds.
+	// firstSince is when the field first got its value, and askedAt is when that last question was asked. Both are
+	// wall-clock times in microseconds.
 	firstSince, askedAt int64
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
@@ -117,8 +119,8 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	return err
 }
 
-// askMajority is like refresh, but asks even if this node's knowledge is fresh. Pass the first result of freshness as
-// complete. If a majority has answered, point is the result of ReadPoint.
+// askMajority is like refresh, but asks even if this node's knowledge is fresh. The parameter complete must be the
+// first result of the method freshness. If a majority has answered, point is the result of ReadPoint.
 func (e *Engine) askMajority(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, complete bool,
 ) (point replication.EntryID, answered bool, err error) {
@@ -180,8 +182,8 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 	return c.complete, fresh
 }
 
-// renew extends the freshness that expires at until, if a single question to the members is enough for that.
-// Otherwise the first read after until has to ask.
+// renew extends the freshness that expires at the given time, if a single question to the members is enough for that.
+// Otherwise the first read after that time has to ask.
 func (e *Engine) renew(id replication.StreamID, config replication.Configuration, until replication.Time) {
 	config, asked := e.newest(id, config), e.cfg.Clock.Now()
 	answers := e.statuses(e.closing, id, config, false, freshFor)
@@ -198,8 +200,8 @@ func (e *Engine) renew(id replication.StreamID, config replication.Configuration
 }
 
 // markFresh records that this node knows what is committed, or knows as much as it can without a majority. The caller
-// must have read first and links before it asked the members, so that a later trim or change of links makes the next
-// read ask again.
+// must have read the values of the parameters first and links before it asked the members, so that a later trim or
+// change of links makes the next read ask again.
 func (e *Engine) markFresh(id replication.StreamID, first replication.EntryID, links <-chan struct{}, until replication.Time, answered bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -309,8 +311,8 @@ func maxAcknowledged(answers map[replication.NodeID]replication.Status, config r
 	return tally.Point()
 }
 
-// awaitPoint waits until this node knows that point is committed. It returns false if that
-// takes longer than within.
+// awaitPoint waits until this node knows that point is committed. It returns false if that takes longer than the given
+// duration.
 func (e *Engine) awaitPoint(ctx context.Context, id replication.StreamID, config replication.Configuration, point replication.EntryID, within time.Duration) bool {
 	if b, _ := e.Tiers.Local(id); b.Commit >= point {
 		return true

@@ -133,8 +133,9 @@ type Claim struct {
 // change, or when a claim that failed half-way has left a higher promise on a replica.
 func (c *Claim) Term() replication.Term { return c.writer.Status().Term }
 
-// Known reports whether every node has been told of this claim that asked for the stream's holders after the last
-// call of ClaimRequest.Elected. It applies to searches of status.Inspector.Holders that include elected claims.
+// Known reports whether all nodes that have searched for the stream's holders since the last call of
+// ClaimRequest.Elected have been told of this claim. Only the searches of status.Inspector.Holders that include
+// elected claims count.
 func (c *Claim) Known() bool { return c.writer.Known() }
 
 // Stream is the stream that is claimed.
@@ -219,10 +220,9 @@ func (c *Claim) Err() error {
 	return out
 }
 
-// Append starts to append one group, after all groups in flight. It blocks while the
-// node's window is full, and after a refusal until every append behind it has been
-// answered. If Append returns an error, nothing was started and done is not called.
-// Otherwise done is called once, in the order of the appends, and must not block.
+// Append starts to append one group, after all groups in flight. It blocks while the node's window is full, and after
+// a refusal until every append that followed the refused one has been answered. If Append returns an error, nothing
+// was started and done is not called. Otherwise done is called once, in the order of the appends, and must not block.
 func (c *Claim) Append(ctx context.Context, req AppendRequest, done func(AppendResult)) error {
 	if err := c.engine.CheckGroup(c.stream, req.Payloads); err != nil {
 		return err
@@ -324,8 +324,8 @@ func (c *Claim) tryStart(
 	return nil, nil
 }
 
-// account records the reply to the group that was meant to begin at first. If the group was refused only because an
-// earlier group was, account returns the reply with the cause of that earlier refusal.
+// account records the reply to the group that was meant to begin at the entry id first. If the group was refused only
+// because an earlier group was, account returns the reply with the cause of that earlier refusal.
 func (c *Claim) account(first replication.EntryID, r replication.Reply, now, took time.Duration) replication.Reply {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -481,7 +481,7 @@ func (c *Claim) forget() {
 	}
 }
 
-// serving describes this node's claim on a stream, if that has the given nonce and has not ended.
+// serving describes this node's claim on a stream, if the claim has the given nonce and has not ended.
 func (e *Engine) serving(id replication.StreamID, nonce uint64) status.Claim {
 	e.mu.Lock()
 	c := e.claims[id]

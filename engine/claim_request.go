@@ -69,11 +69,11 @@ type AppendRequest struct {
 	// Payloads are the data of the entries, at least one. The engine keeps the slices: the
 	// caller must not change them afterwards.
 	Payloads [][]byte
-	// First is the id that the first entry must get; otherwise the append fails with
+	// First is the id that the first entry must get. If the entry would get another id, the append fails with
 	// KindEntryExists or KindHole. 0 accepts the next id.
 	First replication.EntryID
-	// Stamp, if not zero, is the term and time that the entries must get; otherwise the
-	// append fails with KindRisen.
+	// Stamp, if not zero, is the term and time that the entries must get. If the entries cannot get them, the append
+	// fails with KindRisen.
 	Stamp Stamp
 	// Timeout limits the wait for the outcome; 0 is the engine's default.
 	Timeout time.Duration

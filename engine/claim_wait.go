@@ -29,7 +29,7 @@ func (c *Claim) awaitRoom(ctx context.Context, timeout time.Duration) error {
 	return nil
 }
 
-// wait calls the function until with a context that also ends when the engine closes.
+// wait calls its function argument with a context that also ends when the engine closes.
 func (c *Claim) wait(ctx context.Context, until func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

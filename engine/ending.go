@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Ending says why a claim has ended, as far as the protocol knows.
+// Ending is the reason why a claim has ended, as far as the protocol knows.
 type Ending uint8
 
 const (

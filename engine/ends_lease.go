@@ -11,8 +11,8 @@ type ownLease struct {
 	replication.Leased        // zero unless the lease is valid
 	claim              *Claim // nil if there is none
 	period             uint64 // the lease's Period
-	// informed says that this node cannot have missed a trim or a catalog change during a lapse of the lease. Either
-	// the claim began in this period, or a majority has answered a question in it.
+	// The field informed says that this node cannot have missed a trim or a catalog change during a lapse of the
+	// lease. Either the claim began in this period, or a majority has answered a question in it.
 	informed    bool
 	overdue     bool // the lease is long, and no majority has answered a question for informedFor
 	first, tail replication.EntryID

@@ -83,7 +83,8 @@ func (t *Tiers) findInArchive(c node.Copy, join Join) error {
 	return nil
 }
 
-// lastPosition returns the position of the last entry up to last that a copy has; ok is false if there is none.
+// lastPosition returns the position of the highest entry that copy c has at or below the parameter last. The result ok
+// is false if the copy has no such entry.
 func (rs *Replicas) lastPosition(c node.Copy, last replication.EntryID) (at replication.Position, ok bool, err error) {
 	return node.FirstPosition(rs.engine.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: c.Log.State.First, To: last, Descending: true, NoData: true}))
 }

@@ -60,7 +60,7 @@ func (rs *Replicas) hostSoon(id replication.StreamID, want hosting) error {
 	})
 }
 
-// hostOrVacate is hostSoon for a caller that holds the stream's lock in Engine.Upkeep.
+// hostOrVacate is like hostSoon, but for a caller that holds the stream's lock in Engine.Upkeep.
 func (rs *Replicas) hostOrVacate(id replication.StreamID, want hosting) error {
 	if rs.afterMove(id, &want) {
 		return nil

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// latencyPeriod is the time that one histogram covers. Quantiles come from the current one and the one before, so from
-	// the last minute at most.
+	// latencyPeriod is the time that one histogram covers. Quantiles come from the current histogram and the previous
+	// one, so they cover at most the last minute.
 	latencyPeriod = 30 * time.Second
 
 	// A bucket is a quarter of a power of two wide, so its midpoint is within 13% of every time in it. The first

@@ -37,19 +37,21 @@ func (e *Engine) noteConfig(id replication.StreamID, config replication.Configur
 	}
 }
 
-// newest returns the newest configuration of a stream that is known here, at least config.
+// newest returns the newest configuration of a stream that this node knows. It returns config if the node knows no
+// newer one.
 func (e *Engine) newest(id replication.StreamID, config replication.Configuration) replication.Configuration {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.newestLocked(id, config)
 }
 
-// Moved returns the number of a stream's newest configuration, as far as Configure has told it.
+// Moved returns the number of the newest configuration that Configure has passed to the engine for a stream.
 func (e *Engine) Moved(id replication.StreamID) replication.ConfigNumber {
 	return e.newest(id, replication.Configuration{}).Number
 }
 
-// Recovered returns Configuration.Recovered of a stream's newest configuration, as far as Configure has told it.
+// Recovered returns the Recovered field of the newest configuration that Configure has passed to the engine for a
+// stream.
 func (e *Engine) Recovered(id replication.StreamID) replication.ConfigNumber {
 	return e.newest(id, replication.Configuration{}).Recovered
 }

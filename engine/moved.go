@@ -26,8 +26,8 @@ func (e *Engine) noteRefusal(id replication.StreamID, theirs replication.ConfigN
 	}
 }
 
-// hasMoved reports whether a stream has a newer configuration than the one in which a read has just failed. unknown
-// says that one of the members that were asked had no replica.
+// hasMoved reports whether a stream has a newer configuration than the one in which a read has just failed. The
+// parameter unknown says that one of the members that were asked had no replica.
 func (e *Engine) hasMoved(ctx context.Context, id replication.StreamID, asked replication.ConfigNumber, unknown bool) bool {
 	if refresh := e.refreshConfigs.Load(); refresh != nil && unknown && id != replication.SystemStream && e.Moved(id) <= asked {
 		(*refresh)(ctx)

@@ -28,8 +28,8 @@ const (
 	pageTimeout = 2 * lateAfter
 )
 
-// boundsQuestion asks a member for the bounds of a stream. The member answers as soon as its commit exceeds after, or
-// else when wait has passed.
+// boundsQuestion asks a member for the bounds of a stream. The member answers as soon as its commit exceeds the field
+// after, or else when the duration wait has passed.
 type boundsQuestion struct {
 	engine *Engine
 	stream replication.StreamID

@@ -123,7 +123,7 @@ func (e *Engine) partFailure(op string, id replication.StreamID, err error) erro
 	return e.failure(op, id, err)
 }
 
-// partEnded is ended with the signature that the engine's subpackages need.
+// partEnded is like the method ended, but has the signature that the engine's subpackages need.
 func (e *Engine) partEnded(ctx context.Context, op string, id replication.StreamID) error {
 	return e.ended(ctx, op, id)
 }

@@ -14,7 +14,8 @@ import (
 const (
 	firstPageBytes = 16 << 10
 	maxPageBytes   = 256 << 10
-	// maxFollowPageBytes is the limit for a read that follows: a node may have thousands of them.
+	// maxFollowPageBytes is the limit for a read that follows a stream. It is low because a node may have thousands of
+	// such reads.
 	maxFollowPageBytes = 128 << 10
 	maxPageEntries     = 8192
 	// firstPageEntries is the initial capacity of the first page, in entries.

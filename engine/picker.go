@@ -35,8 +35,8 @@ func NewPicker(e *Engine, req ReadRequest) Picker {
 	return Picker{engine: e, req: req, count: min(cmp.Or(req.Few, firstPickEntries), firstPickEntries)}
 }
 
-// Pick returns the entries for a prefix of ids, which may be empty. The ids must be in the order of the request. The
-// entries are valid until the next call.
+// Pick returns the entries for a prefix of ids. That prefix may be empty. The ids must be in the order of the request.
+// The entries are valid until the next call.
 func (p *Picker) Pick(ctx context.Context, ids []replication.EntryID) []replication.Entry {
 	e := p.engine
 	if p.batch.Size() >= maxPickBytes && !p.req.Follow { // a long look-up yields to appends, as a long scan does

@@ -114,9 +114,9 @@ func (ps *Pins) Fix(p *Pin, end End) {
 	}
 }
 
-// Known returns what earlier questions to a majority prove about a pin, as two wall-clock times. The pin shows no
-// trim that was made after the time trimmed. It shows all appends and trims that were acknowledged before the time
-// complete.
+// Known returns what earlier questions to a majority prove about a pin, as two wall-clock times. The pin shows no trim
+// that was made after the first of these times. It shows all appends and trims that were acknowledged before the
+// second.
 func (ps *Pins) Known(p *Pin) (trimmed, complete int64) {
 	e := ps.engine
 	e.mu.Lock()
@@ -134,7 +134,7 @@ func (ps *Pins) Known(p *Pin) (trimmed, complete int64) {
 	return trimmed, complete
 }
 
-// Take pins the entries that a read finds now, by Engine.Readable.
+// Take pins the entries that a read finds now, according to Engine.Readable.
 func (ps *Pins) Take(ctx context.Context, req ReadRequest) (p *Pin, err error) {
 	switch {
 	case req.Aside: // such a copy never changes
@@ -153,8 +153,8 @@ func (ps *Pins) ForPeer(id replication.StreamID, from, to replication.EntryID) *
 	return &Pin{Stream: id, End: End{Bounds: Bounds{First: from, Commit: to}}}
 }
 
-// Oldest returns the lowest entry of a stream that is still readable on this node: the first hidden entry, or first
-// if that is lower or nothing is hidden.
+// Oldest returns the lowest entry of a stream that is still readable on this node. That is the first hidden entry,
+// unless nothing is hidden or the parameter first is lower, in which case Oldest returns that parameter.
 func (ps *Pins) Oldest(id replication.StreamID, first replication.EntryID) replication.EntryID {
 	if from, _, ok := ps.grace.MaybeHidden(id); ok {
 		return min(from, first)

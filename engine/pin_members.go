@@ -60,8 +60,8 @@ func (ps *Pins) announce(p *Pin) {
 	}
 }
 
-// call calls method on node n, and returns the answer, or zero if there is none. If n is this node, it calls the
-// function here instead.
+// call calls method on node n, and returns the answer, or zero if there is none. If n is this node, it calls the local
+// function that is passed as the parameter here.
 func (ps *Pins) call[Request, Answer any](ctx context.Context, n replication.NodeID, method rpc.Method[Request, Answer],
 	here func(context.Context, Request) Answer, request Request) Answer {
 	e := ps.engine
@@ -176,9 +176,9 @@ func (ps *Pins) serveFirstAt(_ context.Context, at streamAt) replication.EntryID
 	return ps.grace.FirstAt(at.Stream, at.Wall)
 }
 
-// NoteExpired records that the entries before below are beyond the stream's retention. A member calls it before it
-// trims them. The record is kept only in memory, so NoteExpired also tells the other members, without waiting for
-// them.
+// NoteExpired records that the entries with ids lower than the parameter below are beyond the stream's retention. A
+// member calls it before it trims them. The record is kept only in memory, so NoteExpired also tells the other
+// members, without waiting for them.
 func (ps *Pins) NoteExpired(id replication.StreamID, config replication.Configuration, below replication.EntryID) {
 	ps.grace.NoteExpired(id, below)
 	e, request := ps.engine, expiredRequest{Stream: id, Below: &below}
@@ -191,8 +191,8 @@ func (ps *Pins) NoteExpired(id replication.StreamID, config replication.Configur
 	}
 }
 
-// IsExpired reports whether a member has found all entries before below to be beyond their retention. The entries may
-// be erased already, so their times and sizes cannot be checked.
+// IsExpired reports whether a member has found all entries with ids lower than the parameter below to be beyond their
+// retention. The entries may be erased already, so their times and sizes cannot be checked.
 func (ps *Pins) IsExpired(ctx context.Context, p *Pin, below replication.EntryID) bool {
 	for _, expired := range ps.callAll(ctx, ps.engine.newest(p.Stream, p.Config), expiredCall, ps.serveExpired, expiredRequest{Stream: p.Stream}) {
 		if expired >= below {

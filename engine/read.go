@@ -133,8 +133,8 @@ type scanner struct {
 	archived ArchiveScan  // nil unless the scan is reading from the archive
 	pending  *pendingRead // nil unless a read from the archive was interrupted
 	pinned
-	// here is true if other members must not be asked: the scan serves one of them, or the
-	// request is Local.
+	// The field here is true if other members must not be asked: the scan serves another member, or the request is
+	// Local.
 	here  bool
 	entry *replication.Entry
 	err   error
@@ -308,8 +308,8 @@ func (s *scanner) awaitLocal(ctx context.Context) error {
 	}
 }
 
-// localRun returns the longest run of entries, starting at the cursor, that this node's
-// replica should hold. The run is empty if the replica does not hold the first.
+// localRun returns the longest run of entries, starting at the cursor, that this node's replica should hold. The run
+// is empty if the replica does not hold the entry at the cursor.
 func (s *scanner) localRun() (node.ScanRequest, error) {
 	run := node.ScanRequest{Stream: s.req.Stream, From: s.low, To: min(s.high, s.commit), Descending: s.req.Descending, NoData: s.req.NoData}
 	if s.detouring() {
@@ -380,9 +380,8 @@ func emptyRun(run node.ScanRequest) node.ScanRequest {
 // damaged here. Then the local replica is tried again.
 const detourLength = 256
 
-// missing handles an entry at the cursor that this replica should have, but that is absent
-// or cannot be read because of cause. It returns nil if the scan can go on with another
-// member.
+// missing handles an entry at the cursor that this replica should have, but that is absent or cannot be read. The
+// parameter cause is the error of that read. It returns nil if the scan can go on with another member.
 func (s *scanner) missing(key replication.StreamID, cause error) error {
 	if s.isHidden() {
 		s.erasedBelow = s.hiddenBelow
@@ -481,7 +480,7 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 	case informative(worst.Kind) == 0:
 		worst.Kind, worst.Entry = KindNoQuorum, s.cursor()
 	case worst.Kind == KindNoStream:
-		// That node has no replica; unless the stream was dropped, the others lack the entry.
+		// That node has no replica. Unless the stream was dropped, this means that the other members lack the entry.
 		worst.Entry = s.cursor()
 	}
 	return nil, worst

@@ -19,7 +19,7 @@ type pinned struct {
 
 func (s *scanner) isHidden() bool { return s.cursor() < s.hiddenBelow }
 
-// nextPinned is nextKept for a read with a pin.
+// nextPinned is like nextKept, but for a read with a pin.
 func (s *scanner) nextPinned(ctx context.Context) (e *replication.Entry, err error) {
 	pin := s.req.Pin
 	if err := pin.Check(); err != nil {

@@ -23,8 +23,8 @@ type ReadRequest struct {
 	// Few is a hint for a caller that needs only a few entries: no more are fetched at a
 	// time. 0 means many.
 	Few int
-	// Follow waits for entries that are not committed yet, until To, or without end if To
-	// is 0. It excludes Descending.
+	// Follow waits for entries that are not committed yet, until To, or without end if To is 0. It cannot be combined
+	// with Descending.
 	Follow bool
 	// Local reads only what is on this node's disk, committed or not, and asks no other
 	// node. It is for recovering the entries of the last surviving replica, which may not

@@ -25,7 +25,7 @@ type responders struct {
 // lateAfter is how long a node may keep a read waiting before other reads avoid it.
 const lateAfter = 250 * time.Millisecond
 
-// expect notes that a node owes an answer after wait. Stop the timer when the call has ended.
+// expect notes that a node owes an answer once the duration wait has passed. Stop the timer when the call has ended.
 func (r *responders) expect(n replication.NodeID, wait time.Duration) *time.Timer {
 	return time.AfterFunc(wait+lateAfter, func() {
 		r.mu.Lock()
@@ -76,7 +76,7 @@ func (r *responders) rankLocked(n replication.NodeID) int {
 	return r.nearness()[n]
 }
 
-// sort puts the nearest nodes first. Of those that are equally near, the late ones come last.
+// sort puts the nearest nodes first. Among nodes that are equally near, those that have kept a read waiting come last.
 func (r *responders) sort(nodes []replication.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

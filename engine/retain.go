@@ -66,9 +66,9 @@ type measured interface {
 	SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error)
 }
 
-// firstWithin returns the start of the longest suffix of all that fits into req.Bytes, moved back to the start of its
-// group. Sizes are estimates and differ between disks, so the result is no higher than what a majority of the members
-// reports.
+// firstWithin returns the start of the longest suffix of the requested entries that fits into req.Bytes, moved back to
+// the start of its group. Sizes are estimates and differ between disks, so the result is no higher than what a
+// majority of the members reports.
 func (l Limits) firstWithin(ctx context.Context, all ReadRequest, req RetainRequest) (replication.EntryID, error) {
 	if req.Bytes == 0 {
 		return all.From, nil
@@ -138,8 +138,8 @@ func (l Limits) FirstWithinHere(
 	return first, nil
 }
 
-// firstYoung returns the first entry of all that is not older than req.Age, or the entry after
-// all. The entries of a group have the same age.
+// firstYoung returns the first entry in the range all.From..all.To that is not older than req.Age. If there is none,
+// it returns the id that follows the range. The entries of a group have the same age.
 func (l Limits) firstYoung(ctx context.Context, all ReadRequest, req RetainRequest) (replication.EntryID, error) {
 	if req.Age == 0 {
 		return all.From, nil
@@ -193,7 +193,7 @@ func (l Limits) agreedCutoff(ctx context.Context, config replication.Configurati
 
 // agreed calls a method that returns a number on all members. It returns the highest number that a majority has
 // reached, or 0 if no majority answers. While the members change, it needs both majorities. For this node, it calls
-// the function here instead.
+// the local function that is passed as the parameter here.
 func agreed[Request any, T replication.EntryID | replication.Time](
 	ctx context.Context, e *Engine, config replication.Configuration,
 	method rpc.Method[Request, T], here func(context.Context, Request) (T, error), request Request,

@@ -56,7 +56,7 @@ func (s *Store) do(ctx context.Context, kind request.Kind, apply func() error) e
 	return apply()
 }
 
-// transfer waits as Slow says.
+// transfer simulates the time that the transfer of an object takes: see Store.Slow.
 func (s *Store) transfer(ctx context.Context, name string) error {
 	for left := time.Duration(s.Slow.Load()); left > 0 && strings.Contains(name, "/entries/"); left -= time.Second {
 		if !backoff.Sleep(ctx, time.Second) {
@@ -67,7 +67,7 @@ func (s *Store) transfer(ctx context.Context, name string) error {
 	return nil
 }
 
-// BeforePut has f called at the start of each Put. It may change the data.
+// BeforePut makes the store call f at the start of each Put. The function f may change the data.
 func (s *Store) BeforePut(f func(name string, data []byte)) { s.beforePut.Store(&f) }
 
 func (s *Store) Put(ctx context.Context, name string, data []byte) error {

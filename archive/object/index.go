@@ -110,8 +110,8 @@ func (x *Index) Find(id replication.EntryID) int {
 // decompressor has no state between calls. With these options NewReader cannot fail.
 var decompressor, _ = zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true))
 
-// Entries decodes the stored bytes of a frame, and checks their chain. The result may alias data, and is built in
-// buffer, which may be nil.
+// Entries decodes the stored bytes of a frame, and checks their chain. The entries are built in buffer, which may be
+// nil, and they may point into data.
 func (x *Index) Entries(frame int, data []byte, buffer []replication.Entry) (entries []replication.Entry, err error) {
 	f, at := x.Frames[frame], x.before(frame).Position
 	if xxhash.Sum64(data) != f.Sum {
@@ -143,7 +143,8 @@ func (x *Index) Entries(frame int, data []byte, buffer []replication.Entry) (ent
 	return entries, nil
 }
 
-// Decode checks a whole object, and passes its entries to use, a frame at a time. They are valid during that call.
+// Decode checks a whole object, and passes its entries to the function use, one frame at a time. The entries are valid
+// only during that call.
 func Decode(n Name, data []byte, use func([]replication.Entry) error) (*Index, error) {
 	if int64(len(data)) != n.Size {
 		return nil, fmt.Errorf("it has %d bytes instead of %d", len(data), n.Size)

@@ -49,7 +49,8 @@ func Link(listed []Name, want Span, head uint64, chain replication.Chain, truste
 	return m
 }
 
-// Find returns the index of the first object that ends at or after an entry, and whether it has the entry.
+// Find returns the index of the first object that ends at or after an entry, and reports whether that object contains
+// the entry.
 func (m Manifest) Find(id replication.EntryID) (i int, ok bool) {
 	i = sort.Search(len(m), func(i int) bool { return m[i].Last >= id })
 	return i, i < len(m) && m[i].First <= id
@@ -63,7 +64,7 @@ func (m Manifest) Next() replication.EntryID {
 	return m[len(m)-1].Last + 1
 }
 
-// LeadsTo reports whether later begins with the successor of m's last object. It is true if m is empty.
+// LeadsTo reports whether the manifest later begins with the successor of m's last object. It is true if m is empty.
 func (m Manifest) LeadsTo(later Manifest) bool {
 	return len(m) == 0 || (len(later) > 0 && later[0].Follows(m[len(m)-1]))
 }

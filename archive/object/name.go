@@ -28,7 +28,8 @@ func (n Name) String() string {
 		uint64(n.From), uint64(n.Until), uint64(n.Recovered), n.Size, n.Frames, n.Prev, n.Sum, uint64(n.Base))
 }
 
-// Prefix returns a string that sorts before the names of all objects that begin at or after an entry, and after all others.
+// Prefix returns a string that sorts before the names of all objects that begin at or after an entry, and after the
+// names of all other objects.
 func Prefix(first replication.EntryID) string { return fmt.Sprintf("%019d", uint64(first)) }
 
 // ParseName is the inverse of Name.String; ok is false for any other text.

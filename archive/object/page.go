@@ -24,7 +24,7 @@ const (
 	pageSuffix = ".page"
 )
 
-// IsPage reports whether n stands for the objects of a page. Its Size is then the sum of theirs.
+// IsPage reports whether n stands for the objects of a page. In that case n.Size is the sum of those objects' sizes.
 func (n Name) IsPage() bool { return n.Frames == 0 }
 
 // Span returns the entries of an object or a page.
@@ -39,8 +39,8 @@ func ParsePageFile(text string) (n Name, ok bool) {
 	return n, n.IsPage() && 0 < n.First && n.First <= n.Last && n.PageFile() == text
 }
 
-// PageAfter returns the name of the page with the objects of m. It continues the previous page even if objects are
-// missing between them.
+// PageAfter returns the name of the page with the objects of m. The new page links to the previous page even if
+// objects are missing between the two pages.
 func (m Manifest) PageAfter(previous Name) Name {
 	last := m[len(m)-1]
 	return Name{

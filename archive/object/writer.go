@@ -19,7 +19,7 @@ const (
 	MaxPeriod = 24 * time.Hour
 	// compressFrom is the size from which a frame is worth compressing.
 	compressFrom = 1 << 10
-	// skipFrames is how many frames are stored as they are after one that compression did not shorten.
+	// skipFrames is how many frames are stored uncompressed after compression has failed to shorten a frame.
 	skipFrames = 7
 	// usualBytes is enough for a full object of the archiver.
 	usualBytes = 18 << 20
@@ -132,7 +132,7 @@ func (w *Writer) compress(raw []byte) {
 	w.data = append(w.data, raw...)
 }
 
-// Finish returns the object, which must have an entry.
+// Finish returns the object. At least one entry must have been added.
 func (w *Writer) Finish() (Name, []byte) {
 	w.endFrame()
 	x := &w.index

@@ -133,11 +133,11 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 	return b.change(ctx, name, func() error { return b.put(ctx, name, data, condition{}) })
 }
 
-// condition is what a write demands of the file that it replaces. The zero value demands nothing.
+// condition is a precondition that a write places on the file that it replaces. The zero value is no precondition.
 type condition struct{ ifMatch, ifNoneMatch *string }
 
-// put makes one attempt. Content-MD5 is the checksum that all stores know, and Object Lock requires one. That
-// header is signed, so the body needs no second hash, which the SDK would compute without TLS.
+// put makes one attempt to upload a file. Content-MD5 is the checksum that all stores know, and Object Lock requires
+// one. That header is signed, so the body needs no second hash, which the SDK would compute without TLS.
 func (b *bucket) put(ctx context.Context, name string, data []byte, c condition) error {
 	sum := md5.Sum(data)
 	out, err := b.client.PutObject(ctx, &s3.PutObjectInput{
@@ -164,7 +164,8 @@ func hasBody(answer middleware.Metadata) bool {
 	return ok && response.ContentLength > 0
 }
 
-// readBack checks a write whose answer is no receipt.
+// readBack reads a file back to check an upload, when the answer to the upload may not have come from the store: see
+// isReceipt.
 func (b *bucket) readBack(ctx context.Context, name string, data []byte) error {
 	var d download
 	if err := b.fetch(ctx, name, &d); err != nil || !bytes.Equal(d.data.Bytes(), data) {
@@ -177,7 +178,7 @@ func (b *bucket) Remove(ctx context.Context, name string) error {
 	return b.change(ctx, name, func() error { return b.remove(ctx, name) })
 }
 
-// remove makes one attempt.
+// remove makes one attempt to delete a file.
 func (b *bucket) remove(ctx context.Context, name string) error {
 	_, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + name)})
 	if answerOf(err).code == "NoSuchKey" {
@@ -186,7 +187,8 @@ func (b *bucket) remove(ctx context.Context, name string) error {
 	return err
 }
 
-// change is retry for an operation that writes. An outage can outlast the lease, so each attempt checks it.
+// change is like retry, but for an operation that writes. An outage can outlast the lease, so each attempt checks the
+// lease.
 func (b *bucket) change(ctx context.Context, name string, attempt func() error) error {
 	return b.retry(ctx, name, func() error {
 		if l := b.lease.Load(); l != nil {
@@ -270,7 +272,7 @@ func (b *bucket) List(ctx context.Context, folder string) ([]File, error) {
 	return b.list(ctx, nameRange{folder: folder})
 }
 
-// list returns what the store lists for a range, which may be more.
+// list returns the files that the store lists for a range. The result may include files outside the range.
 func (b *bucket) list(ctx context.Context, names nameRange) (files []File, err error) {
 	folder := names.folder
 	in := s3.ListObjectsV2Input{Prefix: aws.String(b.prefix + folder)}

@@ -117,10 +117,12 @@ func (d Directory) List(ctx context.Context, folder string) ([]File, error) {
 	return sorted(files), err
 }
 
-// listBatch is how many entries of a folder are in memory at a time. It may have millions, of which few are wanted.
+// listBatch is how many entries of a folder are in memory at a time. A folder may have millions of entries, of which
+// only a few are wanted.
 const listBatch = 256
 
-// list returns the files of a range that are below a folder, in no order, and passes temporary files to temporary.
+// list returns the files of a range that are below a folder, in no particular order. It calls the function temporary
+// for each temporary file.
 func (d Directory) list(ctx context.Context, folder string, names nameRange, temporary func(name string)) (files []File, _ error) {
 	dir, err := os.Open(d.path(folder))
 	if err != nil {
@@ -164,7 +166,7 @@ func (d Directory) listEntry(ctx context.Context, name string, names nameRange, 
 	return []File{{Name: name, Size: info.Size()}}, nil
 }
 
-// unlessGone ignores the end of a folder, and a file that was never there or has just been removed.
+// unlessGone returns err, or nil if err only means that a folder has no more entries or that a file does not exist.
 func unlessGone(err error) error {
 	if err == io.EOF || errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -172,8 +174,8 @@ func unlessGone(err error) error {
 	return err
 }
 
-// Remove is durable, so that a crash cannot bring back a file without those that were removed after it. It also
-// removes the file's folder if that is empty now.
+// Remove is durable, so that a crash cannot bring back a file while the files that were removed after it stay gone. It
+// also removes the file's folder if that is empty now.
 func (d Directory) Remove(_ context.Context, name string) error {
 	folder := d.path(path.Dir(name))
 	err := os.Remove(d.path(name))
@@ -189,7 +191,8 @@ func (d Directory) Remove(_ context.Context, name string) error {
 	return nil
 }
 
-// unfinished matches the names that atomicfile gives, and spares other files: the directory may hold a user's own.
+// unfinished matches the names of the temporary files that package atomicfile creates. It must match no other files,
+// because a user may keep files in the same directory.
 var unfinished = regexp.MustCompile(`^\..+\.\d+` + regexp.QuoteMeta(atomicfile.TempSuffix) + `$`)
 
 // abandonedAfter is the age at which a temporary file counts as abandoned. It is far longer than a write takes.

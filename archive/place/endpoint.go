@@ -77,11 +77,12 @@ func regionFor(host, configured string) string {
 	if amazonHost.MatchString(host) {
 		return cmp.Or(named, configured, defaultRegion)
 	}
-	// The name of another provider's host may mislead.
+	// A region in the host name of a provider other than Amazon may be misleading.
 	return cmp.Or(os.Getenv("AWS_REGION"), named, configured, defaultRegion)
 }
 
-// loadConfig reads the variables and the profile. A region that is not empty overrides theirs.
+// loadConfig reads the environment variables and the AWS profile. If the parameter region is not empty, it overrides
+// the region that they name.
 func loadConfig(ctx context.Context, flag, region string) (aws.Config, error) {
 	client := awshttp.NewBuildableClient().WithReadTimeout(stallLimit).WithTransportOptions(func(t *http.Transport) {
 		t.DisableCompression = true

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// leaseLasts is how long a lock holds without a renewal. It must expire because its owner may have been
+	// leaseLasts is how long a lock holds without a renewal. The lock has to expire, because its owner may have been
 	// killed.
 	leaseLasts  = time.Minute
 	leaseRenews = leaseLasts / 4
@@ -35,7 +35,7 @@ type holder struct {
 	etag string // the ETag of the file that this was read from, if the store has sent one
 }
 
-// holderIn returns a holder without a run if the file is damaged.
+// holderIn decodes a downloaded lock file. If the file is damaged, the Run field of the result is empty.
 func holderIn(d *download) (h holder) {
 	if json.Unmarshal(d.data.Bytes(), &h) != nil {
 		h = holder{}
@@ -137,7 +137,7 @@ func (l *lease) read(ctx context.Context) (h holder, exists bool, err error) {
 	return holderIn(&d), true, err
 }
 
-// replace makes one attempt to write the lock, on the condition that it is still as check has found it.
+// replace makes one attempt to write the lock, on the condition that it is still as the function check has found it.
 //
 // Stores without conditional writes refuse them with all kinds of errors, and those errors have other causes too. So no
 // error is taken as proof: the condition is dropped only after repeated refusals, and check precedes every write.
@@ -160,7 +160,7 @@ func (l *lease) replace(ctx context.Context, lasts time.Duration, check func(con
 	}
 }
 
-// write makes one attempt.
+// write makes one attempt to write the lock file.
 func (l *lease) write(ctx context.Context, lasts time.Duration, c condition) error {
 	until := time.Now().Add(lasts).UTC()
 	data, _ := json.Marshal(holder{Host: l.host, Until: until, Run: l.run}) // plain fields cannot fail
@@ -174,7 +174,7 @@ func (l *lease) write(ctx context.Context, lasts time.Duration, c condition) err
 // ensure returns nil if the lease is still this run's, and will be for a while.
 func (l *lease) ensure(ctx context.Context) error { return l.renew(ctx, leaseLasts/2) }
 
-// renew makes one attempt to extend the lease, unless more than enough of it is left.
+// renew makes one attempt to extend the lease. It does nothing if the time that is left exceeds the parameter enough.
 func (l *lease) renew(ctx context.Context, enough time.Duration) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -184,7 +184,7 @@ func (l *lease) renew(ctx context.Context, enough time.Duration) error {
 	return l.replace(ctx, leaseLasts, l.confirm)
 }
 
-// confirm makes one attempt to see that no other run has had the lock meanwhile.
+// confirm makes one attempt to verify that no other run has had the lock meanwhile.
 func (l *lease) confirm(ctx context.Context) (condition, error) {
 	var h holder
 	if !l.lost {
@@ -201,7 +201,7 @@ func (l *lease) confirm(ctx context.Context) (condition, error) {
 	return h.unchanged(), nil
 }
 
-// release removes the lock, or lets it expire now if the keys may not remove files.
+// release removes the lock, or lets it expire now if the credentials do not permit removing files.
 func (l *lease) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, releaseLimit)
 	defer cancel()

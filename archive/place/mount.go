@@ -10,10 +10,11 @@ import (
 	"github.com/walle-log/walle/internal/progress"
 )
 
-// Mount is a Directory whose calls end with their contexts, and fail if the file system does not answer.
+// Mount is a Directory whose calls return when their contexts end, and fail if the file system does not answer.
 //
-// While the server of a hard NFS mount is away, system calls block, and nothing can interrupt them. So each call runs on a
-// goroutine of its own, which is left behind if necessary. Like a failed request to S3, it may still take effect.
+// While the server of a hard NFS mount is away, system calls block, and nothing can interrupt them. So each call runs
+// on a goroutine of its own, which is left behind if necessary. Like a failed request to S3, such a call may still
+// take effect.
 type Mount struct {
 	dir   Directory
 	calls chan struct{} // one element for each call that has not returned; further calls wait
@@ -29,7 +30,8 @@ func NewMount(dir string) *Mount { return &Mount{Directory(dir), make(chan struc
 
 func (m *Mount) String() string { return m.dir.String() }
 
-// Check returns an error unless the directory exists and passes a test of the caller's, which may block too.
+// Check returns an error unless the directory exists and the function test succeeds. Like any access to the mount,
+// that function may block.
 func (m *Mount) Check(ctx context.Context, test func() error) error {
 	_, err := detached(ctx, m, 0, func(context.Context) (Place, error) {
 		if err := test(); err != nil {

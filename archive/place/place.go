@@ -33,11 +33,12 @@ type Place interface {
 	Get(ctx context.Context, name string) ([]byte, error)
 	// List returns all files below a folder, which is "" or ends with a slash, sorted by name.
 	List(ctx context.Context, folder string) ([]File, error)
-	// GetRange is Get for a part of a file. It returns fewer bytes only if the file ends before.
+	// GetRange is Get for a part of a file. It returns fewer bytes only if the file ends before the requested part
+	// does.
 	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
-	// ListBetween returns the sizes of the files below folder, keyed by their names within it. It includes only
-	// names greater than after and, unless before is "", less than before. If enough is positive, the listing may
-	// stop after that many names.
+	// ListBetween returns the sizes of the files below folder, keyed by their names within it. It includes only names
+	// that sort between the parameters after and before, both exclusive. If before is "", there is no upper limit. If
+	// the parameter enough is positive, the listing may stop once it has that many names.
 	ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error)
 	// Remove succeeds also if there is no such file. It must not overlap with a Put into the same folder.
 	Remove(ctx context.Context, name string) error

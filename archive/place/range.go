@@ -75,7 +75,8 @@ func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int
 	return d.outcome(err)
 }
 
-// nameRange selects the names in folder that sort between after and before. An empty before means no upper limit.
+// nameRange selects the names in a folder that sort between the fields after and before. If the field before is empty,
+// there is no upper limit.
 type nameRange struct {
 	folder, after, before string
 	enough                int // a listing may end after so many; 0 is no limit
@@ -114,8 +115,8 @@ func (b *bucket) ListBetween(ctx context.Context, folder, after, before string, 
 	return names.sizes(files), err
 }
 
-// CheckStartAfter returns an error unless the store can begin a listing after one of its files. ListBetween gives the right
-// result even if it cannot, but reads the whole folder for that.
+// CheckStartAfter returns an error unless the store can begin a listing after one of its files. ListBetween gives the
+// right result even with a store that cannot, but then has to read the whole folder.
 func (b *bucket) CheckStartAfter(ctx context.Context, folder, name string) error {
 	names := nameRange{folder: folder, after: name}
 	files, err := b.list(ctx, names)

@@ -24,7 +24,8 @@ import (
 const (
 	// defaultRetryTimeout is for how long an operation may fail without making progress, by default.
 	defaultRetryTimeout = 5 * time.Minute
-	// firstAttempts is how many attempts a store gets if it has never answered. Its address is probably wrong.
+	// firstAttempts is how many attempts a store gets if it has never answered. The address of such a store is
+	// probably wrong.
 	firstAttempts = 3
 
 	firstPause   = 100 * time.Millisecond
@@ -33,7 +34,7 @@ const (
 	noticeEvery = 30 * time.Second
 )
 
-// progressed is the failure of an attempt that got further than all before it.
+// progressed is the failure of an attempt that got further than all earlier attempts.
 type progressed struct{ error }
 
 // final is a failure that no further attempt can cure.
@@ -79,7 +80,8 @@ func (b *bucket) claimNotice() bool {
 	return (last == nil || time.Since(*last) >= noticeEvery) && b.noticed.CompareAndSwap(last, new(time.Now()))
 }
 
-// background is the key of a context whose operations the user does not wait for, and is not told of.
+// background is a context key. It marks operations for which the user does not wait, and about which the user gets no
+// notices.
 type background struct{}
 
 // transient reports whether the same request may succeed later.
@@ -109,7 +111,8 @@ type answer struct {
 }
 
 func answerOf(err error) (a answer) {
-	// A request that failed for lack of credentials holds the answer of their source, which is the innermost.
+	// If a request has failed for lack of credentials, the innermost error holds the answer from the source of
+	// credentials.
 	for e := err; e != nil; e = errors.Unwrap(e) {
 		if r, ok := errors.AsType[*smithyhttp.ResponseError](e); ok && r.Response != nil && r.Response.Response != nil {
 			a.status, a.header = r.Response.StatusCode, r.Response.Header
@@ -139,7 +142,8 @@ func (b *bucket) failed(name string, err error) error {
 	return final{failure{b.String() + name + ": " + text, err}}
 }
 
-// describe leaves out the layers that the SDK wraps around an error, and escapes what a server has sent.
+// describe returns the text of an error without the layers that the SDK wraps around it, and escapes any text that a
+// server has sent.
 func describe(err error) string {
 	text := err.Error()
 	if a := answerOf(err); a.code != "" {

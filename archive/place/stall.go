@@ -25,7 +25,7 @@ const (
 var errStalled = errors.New("the store has stopped responding")
 
 // stallGuard is an HTTP client that counts requests, and ends those which make no progress. A timeout for the whole
-// request would end slow ones too.
+// request would end requests that are merely slow, too.
 type stallGuard struct{ client aws.HTTPClient }
 
 func (g stallGuard) Do(req *http.Request) (*http.Response, error) {
@@ -67,7 +67,7 @@ func kindOf(req *http.Request) request.Kind {
 	return request.Get
 }
 
-// watchedBody reports that it is being read, and that it is closed.
+// watchedBody wraps an HTTP body, and reports when the body is read and when it is closed.
 type watchedBody struct {
 	io.ReadCloser
 	read, closed func()

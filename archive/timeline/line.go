@@ -40,7 +40,7 @@ func (l Line) Last() ID {
 // Has reports whether a timeline is on the line.
 func (l Line) Has(id ID) bool { return id == 0 || l.ranks[id] > 0 }
 
-// Rank orders the timelines of the line. A record of a later one replaces those of earlier ones.
+// Rank orders the timelines of the line. A record of a later timeline replaces the records of earlier timelines.
 func (l Line) Rank(id ID) int { return l.ranks[id] }
 
 // From lists timeline id, followed by the later timelines of the line.
@@ -57,5 +57,6 @@ func (l Line) Includes(id ID, revision uint64) bool {
 	return id == l.Last() || l.Has(id) && revision <= l.Timelines[l.Rank(id)].Fork
 }
 
-// IsConfirmed reports whether a timeline of the line, or a later one, was adopted. Otherwise it may be a clone's.
+// IsConfirmed reports whether timeline id, or a later timeline of the line, was adopted. If none was, timeline id may
+// belong to a clone.
 func (l Line) IsConfirmed(id ID) bool { return l.adopted > 0 && l.Rank(id) <= l.adopted }

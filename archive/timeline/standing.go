@@ -23,12 +23,13 @@ func (s Standing) String() string {
 }
 
 // Site is where a node runs. A copy of a node has all that the original has stored, so only its site can tell them
-// apart. Both texts are only compared, and an empty one equals nothing.
+// apart. The two fields are only compared for equality, and an empty field never matches.
 type Site struct {
-	// Home names the node's address and its data directory. It survives a reboot, but a cloned machine in a network
-	// of its own has the same.
+	// Home names the node's address and its data directory. It survives a reboot, but a cloned machine in a network of
+	// its own has the same Home.
 	Home string
-	// Mount names the directory as the running kernel knows it. No copy has the same, but a reboot changes it.
+	// Mount names the directory as the running kernel knows it. No copy has the same Mount, but a reboot changes the
+	// value.
 	Mount string
 }
 
@@ -50,8 +51,9 @@ func (r Registration) Grants(here Site) Standing {
 	return Foreign
 }
 
-// Rivals lists the timelines that hold a history other than own's, except those that an operator has ruled out. A
-// rival is either a timeline that is not on the line, or an ancestor that has kept writing after the fork.
+// Rivals lists the timelines that hold a history that differs from the line own, except those that an operator has
+// ruled out. A rival is either a timeline that is not on the line, or an ancestor that has kept writing after the
+// fork.
 func (t Tree) Rivals(own Line) (rivals []ID) {
 	for _, id := range slices.Sorted(maps.Keys(t.timelines)) {
 		if !own.Has(id) && !t.Was(Abandoned, id) {
@@ -66,13 +68,13 @@ func (t Tree) Rivals(own Line) (rivals []ID) {
 	return rivals
 }
 
-// IsForked reports whether a history other than own's has ever written to the archive.
+// IsForked reports whether a history that differs from the line own has ever written to the archive.
 func (t Tree) IsForked(own Line) bool {
 	return len(t.timelines) > len(own.Timelines) || slices.ContainsFunc(own.Timelines, t.hasGoneOn)
 }
 
-// Judge returns the standing of the cluster whose line is own. sites is the best standing that the registrations
-// of its nodes grant. hadRival says that the cluster has found a rival before.
+// Judge returns the standing of the cluster whose line is given by the parameter own. The parameter sites is the best
+// standing that the registrations of its nodes grant. hadRival says that the cluster has found a rival before.
 //
 // Unless the cluster's timeline is already adopted, a result of Owned is reliable only if all records were added
 // to the tree.

@@ -35,7 +35,8 @@ func FileOf(t state.Timeline) string {
 // File returns the name of the file that says that e has happened to a timeline.
 func (e Event) File(id ID) string { return fmt.Sprintf("%v.%s", id, e) }
 
-// Tree is what listings show of an archive's timelines. Files only add to it, so putting old ones back changes nothing.
+// Tree is what listings show of an archive's timelines. A file can only add to a Tree, so putting old files back
+// changes nothing.
 type Tree struct {
 	timelines map[ID]state.Timeline
 	files     map[string]bool

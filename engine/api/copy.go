@@ -16,7 +16,7 @@ type Sources struct {
 // All lists the former members, and then the lost ones.
 func (s Sources) All() []replication.NodeID { return slices.Concat(s.Former, s.Lost) }
 
-// Copy describes a copy of a stream that takes no part in it: one that is set aside, or damaged.
+// Copy describes a copy of a stream that takes no part in replication, because the copy is set aside or damaged.
 type Copy struct {
 	Stream replication.StreamID
 	Void   bool   // see node.Copy

@@ -13,8 +13,8 @@ type Join struct {
 	// After is the last archived entry, if the survivors' log ends before that entry. The survivors then begin a new
 	// log after it.
 	After Mark
-	// GivenUp is the last entry that a survivor deletes at once. It does so if the log continues after After, if it
-	// has missed a trim, or if another survivor's log begins later.
+	// GivenUp is the last entry that a survivor deletes at once. A survivor deletes entries if the log continues after
+	// the entry in the field After, if the survivor has missed a trim, or if another survivor's log begins later.
 	GivenUp replication.EntryID
 	// Unsure says that another copy of the cluster may have archived or trimmed those entries.
 	Unsure bool

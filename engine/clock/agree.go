@@ -81,8 +81,9 @@ func countAgreeing(clocks []measured, with measured) (n int) {
 	return n
 }
 
-// ranked returns bounds for the clock that has the given number of clocks behind it. The bounds are sorted
-// separately, because the errors of measurement may hide which clock has that rank.
+// ranked returns bounds for the clock of a given rank. The parameter behind is how many clocks show an earlier time
+// than that clock. The bounds are sorted separately, because the errors of measurement may hide which clock has that
+// rank.
 func ranked(clocks []measured, behind int) measured {
 	var low, best, high []origin
 	for _, m := range clocks {

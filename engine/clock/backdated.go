@@ -95,8 +95,8 @@ func (c *Clock) RegisterBackdated(mux *rpc.Mux) {
 	})
 }
 
-// learnBackdated adds the periods of the peers that are not in answered yet. Once per start is enough, because a running
-// node sees each further jump itself.
+// learnBackdated adds the periods of the peers that are not yet in the map answered. Once per start is enough, because
+// a running node sees each further jump itself.
 func (c *Clock) learnBackdated(ctx context.Context, answered map[replication.NodeID]bool) {
 	for _, p := range c.cfg.Peers() {
 		if !p.Connected || answered[p.ID] {
@@ -114,7 +114,8 @@ func (c *Clock) learnBackdated(ctx context.Context, answered map[replication.Nod
 	}
 }
 
-// saveBackdated saves the periods if they differ from saved. It returns the periods that are stored afterwards.
+// saveBackdated saves the periods if they differ from the parameter saved. It returns the periods that are stored
+// afterwards.
 func (c *Clock) saveBackdated(saved []Period) []Period {
 	c.mu.Lock()
 	periods := slices.Clone(c.backdated)

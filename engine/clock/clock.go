@@ -64,8 +64,8 @@ type Clock struct {
 	recent  atomic.Pointer[correction] // nil if it must be computed again; stored with mu held
 	wake    chan struct{}              // makes Run compare at once
 
-	// comparing is a lock that is held during a comparison, which waits for the network. It guards said, saidSlewing
-	// and moved.
+	// comparing is a lock that is held during a comparison, which waits for the network. It guards the fields said,
+	// saidSlewing and moved.
 	comparing   chan struct{}
 	begun       atomic.Uint64 // how many comparisons have begun
 	said        verdict       // what was logged last

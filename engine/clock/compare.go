@@ -91,7 +91,8 @@ func (c *Clock) compare(ctx context.Context) {
 	}
 }
 
-// adjustLocked corrects the node's time by the readings of a comparison, and returns the majority's clock if there is one.
+// adjustLocked corrects the node's time according to the readings of a comparison, and returns the majority's clock if
+// there is one.
 func (c *Clock) adjustLocked(readings []reading, nodes int) origin {
 	now := c.watchMachineLocked()
 	shown, current := c.shownLocked(now), c.agreed

@@ -14,8 +14,8 @@ func (c *Clock) shownLocked(now replication.Time) origin {
 	return c.agreed + c.slew.left(now)
 }
 
-// correction is what to add to readings of the machine's clock that are taken shortly after the time at. That is the
-// offset add, plus what is left of the slew's lead. All three are in µs.
+// correction is what to add to readings of the machine's clock that are taken shortly after the time in the field at.
+// The amount is the field add, plus what is left of the slew's lead. All three fields are in µs.
 type correction struct{ at, add, lead int64 }
 
 func (r *correction) apply(wall int64) int64 {

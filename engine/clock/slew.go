@@ -23,8 +23,8 @@ import (
 // slewRatio sets the speed of a slew: a node that is ahead loses one second in every slewRatio seconds.
 const slewRatio = 10
 
-// slew describes how far a node is ahead of the agreed time. The node keeps the whole lead until the time at, and
-// then the lead shrinks.
+// slew describes how far a node is ahead of the agreed time. The node keeps the whole lead until the time in the field
+// at, and then the lead shrinks.
 type slew struct {
 	lead origin
 	at   replication.Time

@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// window is the time at which a transaction's later streams are cut. Their pins must include all entries dated up to
-// until, and no entry dated after from. Usually from equals until. If from is earlier, a stream fits the cut only if
-// it has not changed between the two times.
+// window is the time at which a transaction's later streams are cut. The pins of those streams must include all
+// entries dated up to window.until, and no entry dated after window.from. Usually the two times are equal. If
+// window.from is earlier, a stream fits the cut only if it has not changed between the two times.
 type window struct {
 	from, until int64
 	cause       error // why from and until differ
@@ -51,10 +51,10 @@ func (c *Cut) firstChange(ctx context.Context, pins []*engine.Pin) int64 {
 	return leftOut
 }
 
-// windowUpTo returns the time of the cut. The caller guarantees that no entry dated up to safe was caused by a change
-// that the pins leave out.
+// windowUpTo returns the time of the cut. The caller guarantees that no entry dated at or before the parameter safe
+// was caused by a change that the pins leave out.
 //
-// The result is usually safe itself. It is later if the first such change took long to commit:
+// The result is usually equal to that parameter. The result is later if the first such change took long to commit:
 //
 //  1. An order is dated 10, and waits for its majority.
 //  2. A payment for another order is dated 11, and acknowledged.

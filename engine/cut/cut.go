@@ -125,8 +125,8 @@ func (c *Cut) skew() int64 {
 	return now.Since(c.clocks).Microseconds()
 }
 
-// isAhead reports whether an entry's writer must have had a wrong clock. The entry is known to have existed at the
-// time existed, and its timestamp is dated.
+// isAhead reports whether an entry's writer must have had a wrong clock. The parameter existed is a time at which the
+// entry is known to have existed, and the parameter dated is the entry's timestamp.
 func (c *Cut) isAhead(dated, existed int64) bool { return dated > existed+c.skew()+maxAhead }
 
 func confirmed(pins []*engine.Pin) bool {
@@ -149,7 +149,8 @@ func reaching(p *engine.Pin, commit replication.EntryID) *engine.Pin {
 	return &wider
 }
 
-// endTime returns the time of the last entry of p, or 0 if it has none. It fails if that time is ahead.
+// endTime returns the time of the last entry of p, or 0 if it has none. It fails if that time lies too far in the
+// future: see isAhead.
 func (c *Cut) endTime(ctx context.Context, p *engine.Pin) (int64, error) {
 	if p.Commit < p.First {
 		return 0, nil
@@ -161,7 +162,8 @@ func (c *Cut) endTime(ctx context.Context, p *engine.Pin) (int64, error) {
 	return at, err
 }
 
-// firstLeftOut returns the earliest time among the entries that follow pins, up to ends; math.MaxInt64 if there are none.
+// firstLeftOut returns the earliest time among the entries that the pins leave out, up to the given ends of their
+// streams. It returns math.MaxInt64 if there are none.
 func (c *Cut) firstLeftOut(ctx context.Context, pins []*engine.Pin, ends []engine.End) (int64, error) {
 	earliest := int64(math.MaxInt64)
 	for i, p := range pins {

@@ -24,7 +24,7 @@
 //
 // A transaction may read further streams later. Those streams show the present, as long as none of the earlier
 // streams has changed. Once one has, the cut fixes a time (backdate.go), and takes each further stream back to that
+// time (rewind.go).
 //
 // To test it: go test ./engine/cut
-// time (rewind.go).
 package cut

@@ -14,8 +14,8 @@ func (c *Cut) rewindAll(ctx context.Context, added []*engine.Pin, least func(*en
 	return err
 }
 
-// rewind gives a new pin the bounds that its stream had at the time of the cut. It leaves the pin unchanged if the
-// pin would then end before least, or if its timestamps are unusable.
+// rewind gives a new pin the bounds that its stream had at the time of the cut. It leaves the pin unchanged if the pin
+// would then end before the entry given by the parameter least, or if its timestamps are unusable.
 func (c *Cut) rewind(ctx context.Context, p *engine.Pin, least replication.EntryID) error {
 	then, w := *p, c.fixed.widened(c.skew())
 	trimmed := c.rewindFirst(ctx, &then, w)
@@ -63,7 +63,8 @@ func (c *Cut) isReadable(ctx context.Context, p engine.Pin, first replication.En
 	return err == nil
 }
 
-// rewindEnd removes the entries dated after until from the pin, and returns the endTime of the rest.
+// rewindEnd removes the entries dated later than the parameter until from the pin, and returns the endTime of the
+// shortened pin.
 func (c *Cut) rewindEnd(ctx context.Context, p *engine.Pin, until int64) (int64, error) {
 	last, err := c.endTime(ctx, p)
 	if err != nil || last <= until {

@@ -48,9 +48,9 @@ func (c *Cut) byTime(ctx context.Context, pins []*engine.Pin, ends []engine.End)
 	return worse(doubt, c.extend(ctx, dated, until))
 }
 
-// extend adds the entries dated up to until to the pins, and repeats that until a question finds no more of them. One
-// question is not enough: an entry that it finds may have been caused by an entry that was acknowledged while the
-// question was on its way (C1).
+// extend adds the entries dated at or before the parameter until to the pins, and repeats that until a question finds
+// no more of them. One question is not enough: an entry that it finds may have been caused by an entry that was
+// acknowledged while the question was on its way (C1).
 //
 // With many streams, each question may find yet another slow append, so extend stops after maxRounds. That is safe
 // once a question was asked after the time of the cut. The causes of those appends were acknowledged before that
@@ -79,7 +79,7 @@ func (c *Cut) extend(ctx context.Context, pins []*engine.Pin, until int64) error
 	}
 }
 
-// finish adds the trims up to the time of the cut (C3). ends are those of the last question.
+// finish adds the trims up to the time of the cut (C3). The parameter ends holds the answers to the last question.
 func (c *Cut) finish(ctx context.Context, pins []*engine.Pin, ends []engine.End, until int64) (doubt error) {
 	for i, p := range pins {
 		if !ends[i].Confirmed {

@@ -290,5 +290,5 @@ func Run(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, test)
 }
 
-// Grace is how long the nodes keep trimmed entries for their readers.
+// Grace is how long the nodes keep trimmed entries for readers.
 const Grace = 15 * time.Second

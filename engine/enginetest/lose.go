@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
-// Lose makes the network lose the messages for which lost returns true, or none if it is nil. Links stay up, and calls
-// between nodes still work.
+// Lose makes the network lose the messages for which the function lost returns true. If that function is nil, no
+// message is lost. Links stay up, and calls between nodes still work.
 func (c *Cluster) Lose(lost func(replication.Envelope) bool) { c.lose.Store(&lost) }
 
 type lossy struct {

@@ -13,8 +13,8 @@ type ahead struct {
 	until int64         // the latest of those timestamps, in µs since 1970
 	lead  time.Duration // the most by which one of them was ahead
 
-	// stored is the timestamp of the last entry from before the node's start, and loadedAt is when it was loaded. Its
-	// lead is computed later, since the clock may not be corrected yet.
+	// The field stored is the timestamp of the last entry from before the node's start, and loadedAt is when that
+	// entry was loaded. The entry's lead is computed later, since the clock may not be corrected yet.
 	stored   int64
 	loadedAt replication.Time
 }

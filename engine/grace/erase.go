@@ -86,8 +86,8 @@ type packed interface {
 	PackStart(replication.StreamID, replication.EntryID) replication.EntryID
 }
 
-// forget removes the runs of a stream that end at or below due. If only the entries below erased were really erased,
-// the rest of those runs is kept as one run.
+// forget removes the runs of a stream that end at or below the parameter due. The parameter erased says how far the
+// entries were really erased. If that is less far, the rest of those runs is kept as one run.
 func (k *Keeper) forget(id replication.StreamID, due, erased replication.EntryID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -59,7 +59,7 @@ func (k *Keeper) FirstAt(id replication.StreamID, wall int64) replication.EntryI
 	return 0
 }
 
-// NoteExpired records that a replica's entries before below are beyond their retention.
+// NoteExpired records that a replica's entries with ids lower than the parameter below are beyond their retention.
 func (k *Keeper) NoteExpired(id replication.StreamID, below replication.EntryID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -59,7 +59,8 @@ type run struct {
 	stuck       bool // they are due, but the disk is cramped and they share a pack with entries that are not
 }
 
-// runSpan is for how long further trims join a run. It bounds the memory for a stream that is trimmed all the time.
+// runSpan is how long a run stays open, so that the entries of later trims are added to it. It bounds the memory for a
+// stream that is trimmed all the time.
 const runSpan = 10 * time.Second
 
 // firstReaderWait is how long the trimmed entries of a stream without readers stay hidden. The stream's first reader
@@ -102,7 +103,8 @@ func (k *Keeper) MaybeHidden(id replication.StreamID) (from, below replication.E
 	return runs[0].from, runs[len(runs)-1].below, true
 }
 
-// Apply implements node.Storage. It takes the deletions that have to wait out of the writes.
+// Apply implements node.Storage. If a write has a deletion that must be delayed, Apply removes that deletion from the
+// write.
 func (k *Keeper) Apply(writes []replication.Write, sync bool) (node.Pending, error) {
 	k.lockWriting()
 	defer k.unlockWriting()
@@ -122,7 +124,8 @@ func (k *Keeper) Apply(writes []replication.Write, sync bool) (node.Pending, err
 	return k.Storage.Apply(writes, sync)
 }
 
-// hides notes a write with a state, and reports whether it is a trim that only hides its entries (G1).
+// hides records a write that contains a state, and reports whether the write is a trim that only hides its entries
+// (G1).
 func (k *Keeper) hides(w *replication.Write) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -160,7 +163,8 @@ func (k *Keeper) Drop(id replication.StreamID) error {
 	return k.Storage.Drop(id)
 }
 
-// Load implements node.Storage. The first load of a replica finds the hidden entries that the node's last run has left (G4).
+// Load implements node.Storage. The first load of a replica finds the hidden entries that were left on the disk before
+// the node restarted (G4).
 func (k *Keeper) Load(id replication.StreamID) (replication.Loaded, bool, error) {
 	l, ok, err := k.Storage.Load(id)
 	if l.Tail != nil && l.Tail.ID < l.State.First {

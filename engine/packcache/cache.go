@@ -24,15 +24,15 @@ import (
 )
 
 const (
-	// Copying a pack costs as much as several seeks, so the cache accepts only one in acceptOneIn offers, or one in
-	// acceptOneInFull when it is full. A pack that is read often still gets in soon, and a workload that does not fit
-	// makes little garbage.
+	// Copying a pack costs as much as several seeks, so the cache accepts only one of every acceptOneIn packs that are
+	// offered. A full cache accepts one of every acceptOneInFull. A pack that is read often still gets in soon, and a
+	// workload that does not fit makes little garbage.
 	acceptOneIn     = 8
 	acceptOneInFull = 128
 	// packOverhead is about the memory that a pack takes beside its bytes.
 	packOverhead = 512
-	// lifetime limits how long deleted entries, and those that nobody reads any more, stay in memory. A pack that is still
-	// in use soon returns.
+	// lifetime limits how long deleted entries, and those that nobody reads any more, stay in memory. A pack that is
+	// still in use is soon cached again.
 	lifetime = 5 * time.Minute
 )
 

@@ -27,8 +27,8 @@ type Node interface {
 // overdueAfter is when a question counts as overdue. It is longer than a round trip within a region.
 const overdueAfter = 5 * time.Millisecond
 
-// Asker sends the questions of one node, and answers those of others. Any goroutine may call it. It keeps nothing of
-// a stream between questions.
+// Asker sends the questions of one node, and answers the questions of other nodes. Any goroutine may call it. It keeps
+// nothing of a stream between questions.
 type Asker struct {
 	self replication.NodeID
 	node Node
@@ -195,7 +195,7 @@ func (a *Asker) writerSufficesLocked(p *Poll) bool {
 		p.tally.Config.Majority(func(n replication.NodeID) bool { return n == a.self || n == p.writer })
 }
 
-// askMoreLocked asks the nodes of a list, unless the poll has ended, and empties the list.
+// askMoreLocked sends the question to the listed nodes, unless the poll has ended. It also empties the list.
 func (a *Asker) askMoreLocked(p *Poll, nodes *[]replication.NodeID) {
 	for _, n := range *nodes {
 		if a.open[p.nonce] == p {

@@ -33,7 +33,8 @@ func AnswerIn(e *replication.Envelope) (a Answer, ok bool) {
 func MayBeVoid(c replication.Configuration) bool { return 0 < c.Recovered && c.Recovered < c.Number }
 
 // IsVoid reports whether an answer comes from a void replica, whose last promise dates from before the loss of a
-// majority. The same is true of the survivors until the next claim, but they are recognized as the old members of c.
+// majority. Until the next claim, the promises of the survivors are just as old. But the survivors are the old members
+// of c, and so do not count as void.
 func (a Answer) IsVoid(c replication.Configuration) bool {
 	survivor := c.Number == c.Recovered+1 && slices.Contains(c.Old, a.From)
 	return a.Hosted && MayBeVoid(c) && a.Config < c.Recovered && !survivor
@@ -61,7 +62,7 @@ func (t Tally) Counts(n replication.NodeID) bool {
 	return a != nil && a.Hosted && t.Config.Has(n) && a.Config <= t.Config.Number && !a.IsVoid(t.Config)
 }
 
-// IsMajority reports whether a majority counts.
+// IsMajority reports whether the answers that count come from a majority of the members.
 func (t Tally) IsMajority() bool { return t.Config.Majority(t.Counts) }
 
 // Point returns the highest entry that a majority may hold. No later entry can have been acknowledged or read. Point

@@ -71,8 +71,8 @@ type Import struct {
 	log     importedLog
 }
 
-// importedLog is the replica's log as far as it is written. Only the goroutine that writes a batch
-// uses it meanwhile.
+// importedLog is the replica's log as far as it is written. While a batch is being written, only the goroutine that
+// writes the batch uses the log.
 type importedLog struct {
 	base, tail     replication.Position
 	baseAt, tailAt int64
@@ -121,7 +121,8 @@ func (i *Import) Skip(entry replication.Entry) error {
 	return nil
 }
 
-// SkipLost is Skip for all entries up to end, which are lost. The groups on both sides of them may be incomplete.
+// SkipLost is like Skip, but skips a range of lost entries whose last entry is end. The groups on both sides of that
+// range may be incomplete.
 func (i *Import) SkipLost(end replication.Entry) {
 	end.Term, end.GroupEnd, end.AppendedAt = i.last.Term, true, max(end.AppendedAt, i.last.AppendedAt)
 	i.advance(end)
@@ -161,7 +162,7 @@ func (i *Import) check(entry *replication.Entry) error {
 	return nil
 }
 
-// write waits for the batch before, and begins to write this one.
+// write waits until the previous batch is written, and then begins to write the current batch.
 func (i *Import) write(ctx context.Context) error {
 	if err := i.wait(); err != nil {
 		return err
@@ -183,8 +184,8 @@ func (i *Import) wait() error {
 	return err
 }
 
-// Finish returns once the whole log is durable here, and known to be committed. The next claim gets a
-// term above term, and above those of all entries.
+// Finish returns once the whole log is durable here, and known to be committed. The next claim gets a term that is
+// greater than the parameter term, and greater than the terms of all entries.
 func (i *Import) Finish(ctx context.Context, term replication.Term) error {
 	if err := i.wait(); err != nil {
 		return err
@@ -292,7 +293,7 @@ func (i *Import) rise(ctx context.Context, term replication.Term, next []replica
 // importAgain is how long send waits before it repeats a message whose answer was not yet the expected one.
 const importAgain = 2 * time.Millisecond
 
-// send sends m to the replica again and again, until the function satisfies accepts an answer.
+// send sends m to the replica again and again, until its function argument accepts an answer.
 func (i *Import) send(ctx context.Context, m replication.Message, satisfies func(replication.Message) bool) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -149,8 +149,8 @@ func (v *Verifier) NoteEmpty(id replication.StreamID, config replication.Configu
 	v.of[id] = &verification{change: changeOf(config), began: v.uptime(), damage: v.damageFound(), copied: true}
 }
 
-// verifyReplica reads a replica up to entry to, or up to the first entry that is not intact. The next attempt resumes
-// there.
+// verifyReplica reads a replica up to the entry given by the parameter to, or up to the first entry that is not
+// intact. The next attempt resumes there.
 func (v *Verifier) verifyReplica(id replication.StreamID, r *verification, to replication.EntryID) {
 	at := r.stopped // only this goroutine changes it
 	w, err := v.newWalk(id, at)

@@ -97,9 +97,9 @@ func (s *Scrubber) run() {
 	}
 }
 
-// awaitRound pauses until the time next. It returns early if the storage's count of damaged files differs from found,
-// because a read reports only the entry that it needs, and the damaged file may have held many more. It returns false
-// if the engine closes.
+// awaitRound pauses until the next round is due. It returns early if the storage's count of damaged files differs from
+// the parameter found. The reason is that a read reports only the entry that it needs, and the damaged file may have
+// held many more. It returns false if the engine closes.
 func (s *Scrubber) awaitRound(next replication.Time, found uint64) bool {
 	for {
 		left := next.Sub(s.cfg.Clock.Now())
@@ -133,9 +133,9 @@ func (s *Scrubber) round() bool {
 	return true
 }
 
-// files reads from the files what a scan would get from memory. Damaged tables are replaced, and the rest of the
-// round finds the entries that were lost with them. Calling Reread after each step instead would open several tables
-// for each small stream.
+// files reads directly from the disk the data that a scan would get from memory. Damaged tables are replaced, and the
+// rest of the round finds the entries that were lost with them. Calling Reread after each step instead would open
+// several tables for each small stream.
 func (s *Scrubber) files() {
 	disk, ok := s.cfg.Storage.(rereader)
 	if !ok {
@@ -264,7 +264,7 @@ func (s *Scrubber) recheck() {
 }
 
 // repaired checks damaged entries again. It returns true if they are repaired, or if their stream is gone. If entries
-// are neither repaired nor being fetched, it reports them to the replica again.
+// are neither repaired nor in the process of being fetched, it reports them to the replica again.
 func (s *Scrubber) repaired(d damagedRun) bool {
 	w, err := s.verifier.newWalk(d.stream, d.first)
 	for err == nil {

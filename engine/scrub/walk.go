@@ -124,8 +124,8 @@ func gapAt(gaps []replication.Gap, id replication.EntryID) (replication.Gap, boo
 	return replication.Gap{}, false
 }
 
-// enter moves the walk up to first, the replica's first entry, if next is below that. It also loads the position of
-// the entry before first.
+// enter moves the walk up to the replica's first entry, if w.next is below that entry. It also loads the position of
+// the entry that precedes the first entry.
 func (w *walk) enter(first replication.EntryID) error {
 	if w.next > first || w.next == first && w.known {
 		return nil
@@ -160,7 +160,7 @@ func (w *walk) state() (replication.State, error) {
 	return loaded.State, nil
 }
 
-// pass skips a gap, up to entry to at most.
+// pass skips a gap, but goes no further than the entry given by the parameter to.
 func (w *walk) pass(g replication.Gap, to replication.EntryID) Run {
 	r := Run{First: w.next, Last: min(g.Hi, to), State: RunGap}
 	w.next, w.known = r.Last+1, r.Last == g.Hi && g.HiChain != 0
@@ -196,8 +196,8 @@ func (w *walk) read(run node.ScanRequest, gaps []replication.Gap, bytes int64) (
 	return w.unreadable(run.To, err)
 }
 
-// chainMismatch returns the run for an entry whose data match its checksum, but whose chain is
-// not want.
+// chainMismatch returns the run for an entry whose data match its checksum, but whose chain differs from the expected
+// chain.
 func (w *walk) chainMismatch(e *replication.Entry, want replication.Chain) Run {
 	w.prev, w.other, w.next = e.Position(), want, e.ID+1
 	return Run{First: e.ID, Last: e.ID, State: RunDamaged, Err: &store.CorruptError{Stream: w.stream, Entry: e.ID,
@@ -269,8 +269,8 @@ func (w *walk) beforeIntact(first, last replication.EntryID) replication.EntryID
 	return last
 }
 
-// lowest returns the lowest entry, not below next, from which all entries up to high can
-// be read; high+1 if high cannot be read.
+// lowest returns the lowest entry, not below w.next, from which all entries up to high can be read; high+1 if high
+// cannot be read.
 func (w *walk) lowest(high replication.EntryID) replication.EntryID {
 	scan := w.storage.Scan(node.ScanRequest{Stream: w.stream, From: w.next, To: high, Descending: true})
 	low := high + 1

@@ -15,10 +15,10 @@ import (
 // that option. See engine.Claim.Known.
 const ElectionTime = node.ElectionTime
 
-// HolderSearch holds the options of Holders.
+// HolderSearch holds the options for a call of Inspector.Holders.
 type HolderSearch struct {
-	// Elected includes nodes whose claims have promises. Such a claim may be about to serve, or may have been given
-	// up.
+	// Elected includes nodes whose claims have received promises from the members. Such a claim may be about to serve,
+	// or may have been given up.
 	Elected bool
 	// Dropped says that the stream was dropped. A member may then have deleted its replica while a lease that it
 	// granted was still valid.

@@ -141,7 +141,7 @@ func (in *Inspector) reignsAt(ctx context.Context, n replication.NodeID, searche
 	return reignsCall.Call(ctx, in.cfg.Peers, n, ids)
 }
 
-// answerReigns has an answer for each stream, up to the most that a call may name.
+// answerReigns returns an answer for each stream, but for at most reignsAtOnce streams.
 func (in *Inspector) answerReigns(_ context.Context, ids []replication.StreamID) (answers []reignsAnswer) {
 	for _, id := range ids[:min(len(ids), reignsAtOnce)] {
 		r, hosted := in.ReignsHere(id)

@@ -43,7 +43,7 @@ type Config struct {
 	Newest func(replication.StreamID, replication.Configuration) replication.Configuration
 	// Ask sends a message to the members, and waits until a majority or all have answered, or until Timeout.
 	Ask func(ctx context.Context, id replication.StreamID, config replication.Configuration, m replication.Message, all bool) node.Answers
-	// Statuses is Ask for a Probe, with its own timeout. It leaves out void replicas.
+	// Statuses is like Ask, but sends a Probe and takes its own timeout. It leaves out void replicas.
 	Statuses func(ctx context.Context, id replication.StreamID, config replication.Configuration, all bool, within time.Duration) map[replication.NodeID]replication.Status
 	// Links returns a channel that is closed when a link to another node comes up or goes down.
 	Links func() <-chan struct{}

@@ -44,7 +44,7 @@ func (in *Inspector) WriterOf(ctx context.Context, id replication.StreamID, conf
 	return Writer{}, false
 }
 
-// CurrentWriter is WriterOf for the first majority that answers.
+// CurrentWriter is like WriterOf, but uses the answers of the first majority that responds.
 func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID, config replication.Configuration) (Writer, bool) {
 	return in.WriterOf(ctx, id, config, in.FirstMajority(ctx, id, config))
 }
@@ -52,9 +52,9 @@ func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID,
 // Lessees returns the nodes whose reads may rely on a lease of the stream. It also returns how long they may still do
 // so once the lease cannot be renewed.
 //
-// Usually the result is just the writer's node. But while a claim with FORCE waits for the lease of the writer that
-// it has fenced, the replicas name only the new claim. The fenced writer may then be on any node, so Lessees returns
-// the whole list all.
+// Usually the result is just the writer's node. But while a claim with FORCE waits for the lease of the writer that it
+// has fenced, the replicas name only the new claim. The fenced writer may then be on any node, so Lessees returns all
+// nodes, which the caller passes in the parameter all.
 func (in *Inspector) Lessees(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, all []replication.NodeID,
 ) (nodes []replication.NodeID, lease time.Duration) {
@@ -125,8 +125,8 @@ func leases(replicas []Replica) replication.Statuses {
 	return slices.CompactFunc(list, func(a, b replication.Status) bool { return a.Claim == b.Claim && a.Last == b.Last })
 }
 
-// superseded reports whether the claim in status s is fenced. It is if a later term has begun, or if a majority has
-// promised later terms to other claims.
+// superseded reports whether the claim in status s is fenced. That is the case if a later term has begun, or if a
+// majority has promised later terms to other claims.
 func superseded(s replication.Status, config replication.Configuration, replicas []Replica) bool {
 	fences := make(map[replication.NodeID]bool)
 	for _, r := range replicas {
@@ -170,7 +170,8 @@ type claimRequest struct {
 	Nonce  uint64
 }
 
-// askClaim returns the answer of a claim's node, or zero if there is none. here answers for this node.
+// askClaim returns the answer of a claim's node, or zero if there is none. If the claim is on this node, the function
+// passed as the parameter here gives the answer.
 func (in *Inspector) askClaim[Answer any](ctx context.Context, method rpc.Method[claimRequest, Answer],
 	here func(context.Context, claimRequest) Answer, id replication.StreamID, c replication.ClaimID) Answer {
 	req := claimRequest{Stream: id, Nonce: c.Nonce}

@@ -73,7 +73,7 @@ func (in *Inspector) WatchWriter(
 // Writer returns the writer as it was when the watch found it; the zero Writer if there is none.
 func (w *WriterWatch) Writer() Writer { return writerOf(w.followed, w.followed.Promised) }
 
-// Update waits until the writer may have changed, at most for watchRest, and finds out.
+// Update waits until the writer may have changed, at most for watchRest, and then asks the members who the writer is.
 func (w *WriterWatch) Update(ctx context.Context, config replication.Configuration) error {
 	in, pause := w.inspector, w.pause.Next()
 	if w.inStep {

@@ -112,7 +112,8 @@ func (c *cursor) addRest(b *Batch) {
 	b.Entries, c.entry.ID = entries[:n], id
 }
 
-// addNext appends the pack's next entry within the range, if there is one. Its data point into the pack.
+// addNext appends the pack's next entry within the range, if there is one. The entry's Data refers to the pack's
+// memory.
 func (c *cursor) addNext(b *Batch, step replication.EntryID) bool {
 	id := c.entry.ID + step
 	if c.err != nil || !c.covers(id) {

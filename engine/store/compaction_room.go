@@ -94,8 +94,8 @@ func (r *compactionRoom) ended(err error) {
 	}
 }
 
-// yield lets other compactions run, after the compactor has put off its own. Pebble does not repeat manual compactions,
-// and if one of Pebble's has no room either, its failure begins a new hold.
+// yield lets other compactions run, after the compactor has postponed its own compactions. Pebble does not repeat
+// manual compactions, and if one of Pebble's automatic compactions has no room either, its failure begins a new hold.
 func (r *compactionRoom) yield() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

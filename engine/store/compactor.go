@@ -118,7 +118,7 @@ func (c *compactor) run(span pebble.KeyRange) {
 	}
 }
 
-// backOff waits for a time, or until hurry. It returns false if the store is closed first.
+// backOff waits for a time, or until hurry is called. It returns false if the store is closed first.
 func (c *compactor) backOff(pause time.Duration) bool {
 	select {
 	case <-time.After(pause):

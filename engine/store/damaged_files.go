@@ -30,9 +30,9 @@ type damagedFile struct {
 	rest     int // how many more reports to ignore before the next try
 }
 
-// report records that a file is damaged. Every read of the file reports it again, and news is true only for the first
-// report. If the file could not be replaced, report schedules another try at growing intervals, since the obstacle
-// may be gone.
+// report records that a file is damaged. Every read of the file reports it again, and the result news is true only for
+// the first report. If the file could not be replaced, report schedules another try at growing intervals, since the
+// obstacle may be gone.
 func (d *damagedFiles) report(file damagedFile) (news bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

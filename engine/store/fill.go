@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// filling is a batch to which writes are being added.
+// A filling is a Pebble batch to which writes are being added.
 type filling struct {
 	store *Store
 	batch *pebble.Batch

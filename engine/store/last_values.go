@@ -50,8 +50,8 @@ func (s *Store) remember(stream replication.StreamID, l *replication.Loaded) {
 	s.extents[stream] = e
 }
 
-// valuesOf returns the last values of a stream that is about to be written. The first call
-// looks them up, unless Load has.
+// valuesOf returns the last values of a stream that is about to be written. The first call looks them up, unless Load
+// has already done so.
 func (s *Store) valuesOf(stream replication.StreamID) (*lastValues, error) {
 	if v, ok := s.values[stream]; ok {
 		return v, nil

@@ -39,8 +39,8 @@ func (s *Store) Streams() (ids []replication.StreamID, err error) {
 	return slices.Compact(ids), nil
 }
 
-// list calls found with each stream that has keys in a space, in ascending order. It skips
-// malformed keys, and reports them as damage at the end.
+// list calls the function found for each stream that has keys in a key space, in ascending order. It skips malformed
+// keys, and reports them as damage at the end.
 func (s *Store) list(space byte, found func(replication.StreamID)) error {
 	it, err := s.reader.NewIter(&pebble.IterOptions{LowerBound: []byte{space}, UpperBound: []byte{space + 1}})
 	if err != nil {
@@ -147,8 +147,8 @@ func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool
 	return l, true, nil
 }
 
-// getOf calls decode with a stream's value in a space, if there is one. An error of decode
-// is reported as damage.
+// getOf calls the function decode with a stream's value in a key space, if there is one. An error of decode is
+// reported as damage.
 func (s *Store) getOf(stream replication.StreamID, space byte, decode func(value []byte) error) error {
 	var damage error
 	err := s.get(format.AppendStreamKey(nil, space, stream), func(value []byte) error {
@@ -164,8 +164,7 @@ func (s *Store) getOf(stream replication.StreamID, space byte, decode func(value
 	return nil
 }
 
-// readError returns the error to report when Pebble could not read an entry; 0 means the
-// state.
+// readError returns the error to report when Pebble could not read an entry. An id of 0 stands for the stream's state.
 func (s *Store) readError(stream replication.StreamID, id replication.EntryID, err error) error {
 	if first := s.failure.first(); first != nil {
 		return first // after a failure Pebble expects files that were never written

@@ -29,14 +29,15 @@ type merger struct {
 	cancel context.CancelFunc
 	runs   sync.WaitGroup
 
-	// remaining is how many small files the last pass has left, such as the last file of each hot stream. They do not
-	// count towards the next pass, which would otherwise start at once. Only run uses this field.
+	// The field remaining is how many small files the last pass has left, such as the last file of each hot stream.
+	// They do not count towards the next pass, which would otherwise start at once. Only the method run uses this
+	// field.
 	remaining int
 }
 
 const (
-	// minSmallBlobs is how many new small files start a pass. A pass also compacts the keys near theirs. So a large
-	// database waits longer, until it has one small file for every Config.FileBytes of its size.
+	// minSmallBlobs is how many new small files start a pass. A pass also compacts the keys near the keys of those
+	// files. So a large database waits longer, until it has one small file for every Config.FileBytes of its size.
 	minSmallBlobs = 128
 
 	// The limits of a round.
@@ -144,7 +145,7 @@ type mergeRound struct {
 	keys   uint64          // bytes to compact, without the tables of a single block
 }
 
-// planRound plans a round that covers a prefix of the files in small.
+// planRound plans a round that covers a prefix of the files that are listed in the parameter small.
 func (m *merger) planRound(small []blobID) (mergeRound, error) {
 	r := mergeRound{files: make(map[blobID]bool)}
 	l, err := m.store.files.layoutOf(allEntries)

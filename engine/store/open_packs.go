@@ -58,7 +58,7 @@ func (p *openPack) fullAt(stream replication.StreamID) int {
 }
 
 // add adds an append to the open pack of its stream. It returns false if the entries do not continue that pack, or do
-// not fit. A new pack must begin above the last stored entry, which the function stored returns.
+// not fit. A new pack must begin above the last stored entry, which the callback returns.
 func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) replication.EntryID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -89,8 +89,8 @@ func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) 
 	return true
 }
 
-// close passes the content of a stream's pack to write, and then empties it. In between, readers see the same entries
-// in both places.
+// close passes the content of a stream's pack to the function write, and then empties the pack. In between, readers
+// see the same entries in both places.
 func (o *openPacks) close(stream replication.StreamID, write func(replication.Write) error) error {
 	p := o.of[stream]
 	if p == nil || p.Count == 0 && p.commit == 0 {
@@ -146,8 +146,9 @@ func (o *openPacks) commitOf(stream replication.StreamID) replication.EntryID {
 	return 0
 }
 
-// snapshot returns the open pack of a stream if that pack begins at or below last, and otherwise an empty pack. It
-// calls view under the same lock, so that the caller can open a Pebble iterator that matches the pack.
+// snapshot returns the open pack of a stream if that pack begins at or below the entry id last, and otherwise an empty
+// pack. It calls the function view under the same lock, so that the caller can open a Pebble iterator that matches the
+// pack.
 func (o *openPacks) snapshot(stream replication.StreamID, last replication.EntryID, view func()) format.Pack {
 	o.mu.Lock()
 	defer o.mu.Unlock()

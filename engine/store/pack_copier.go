@@ -22,8 +22,8 @@ type packCopier struct {
 	readBytes uint64     // of their values
 	unflushed uint64     // bytes written since the last flush
 
-	// deleted holds the keys that need setAgain. Using setAgain for all keys would make tableDeletions list all of
-	// them for ever.
+	// The field deleted holds the keys that need setAgain. Using setAgain for all keys would make tableDeletions list
+	// all of them for ever.
 	deleted map[packKey]bool
 }
 

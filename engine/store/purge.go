@@ -54,7 +54,7 @@ type purge struct {
 	journaled *journaled
 	progress  func(step string, bytesLeft uint64)
 
-	// live has the length of the values in each blob file that still had a key at the end of compactKeys.
+	// The field live has the length of the values in each blob file that still had a key at the end of compactKeys.
 	live map[blobID]uint64
 
 	freeAtRetry uint64 // the disk's free bytes when compactions that had no room last tried again
@@ -109,7 +109,8 @@ func (p *purge) wipeJournal(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// await calls look repeatedly with the current files, until look reports that the step has no bytes left.
+// await calls the function look repeatedly with the current files, until that function reports that the step has no
+// bytes left.
 func (p *purge) await(ctx context.Context, step string, look func(*layout) (bytesLeft uint64, err error)) error {
 	for delay := (backoff.Delay{Min: time.Millisecond, Max: 500 * time.Millisecond}); ; {
 		began, left := time.Now(), uint64(0)
@@ -143,8 +144,8 @@ func (p *purge) checkCompactions() error {
 	return nil
 }
 
-// retryWithMoreRoom lets compactions try again if more space is free than when it last did. Pebble deletes replaced files
-// in the background, so a compaction can lack the space that the one before it is about to give back.
+// retryWithMoreRoom lets compactions try again if more space is free than at the previous retry. Pebble deletes
+// replaced files in the background, so a compaction can lack the space that the one before it is about to give back.
 func (p *purge) retryWithMoreRoom() bool {
 	s := p.store
 	usage, err := s.config.FS.GetDiskUsage(s.config.Dir)

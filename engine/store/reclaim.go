@@ -165,8 +165,9 @@ func (r *reclaimer) warnKept(err error) {
 	}
 }
 
-// cut deletes the tables that hold only entries of a stream up to dead, without reading them. It only frees space,
-// and never changes what readers see: it returns an error unless a batch has already deleted all these entries.
+// cut deletes the tables that hold only entries of a stream up to the entry id dead, without reading them. It only
+// frees space, and never changes what readers see: it returns an error unless a batch has already deleted all these
+// entries.
 //
 // A crash cannot remove the entries but lose the state that records the trim. The range deletion and that state are
 // in the same memtable, or already in tables, and Pebble flushes a memtable that overlaps the range before it cuts.

@@ -26,7 +26,8 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 		return err
 	}
 	defer s.users.leave()
-	// The key of the pack with entry to may be above that entry.
+	// A pack is stored under the key of its last entry, so the key of the last wanted pack may lie above the requested
+	// range.
 	span := pebble.KeyRange{Start: format.AppendEntryKey(nil, stream, from), End: format.AppendEntryKeyAfter(nil, stream, format.LastEntryID)}
 	last := format.AppendEntryKey(nil, stream, to)
 	l, err := s.files.layoutOf(span)
@@ -165,8 +166,8 @@ func errBadBlock(path string) error {
 	return fmt.Errorf("%s: a block of it or of its blob files cannot be read", path)
 }
 
-// rereadTable reads a table's keys in span and their values, until more returns false for one. Damage is an error only
-// if the file cannot be replaced.
+// rereadTable reads a table's keys in span and their values, until the function more returns false for a key. Damage
+// is an error only if the file cannot be replaced.
 func (s *Store) rereadTable(l *layout, t *table, span pebble.KeyRange, more func(*tableReader) bool) (damaged bool, err error) {
 	r, blobs := newTableReader(t, span), s.files.newBlobReader(l)
 	defer r.close()

@@ -1,8 +1,8 @@
 // Package datadir manages everything in a data directory except its database: the lock, the stamp, the ballast, and
 // the damaged files that are kept. The stamp is a text file that says which node owns the directory. Package store
+// shows the layout.
 //
 // To test it: go test ./engine/store/datadir ./engine/store
-// shows the layout.
 package datadir
 
 import (

@@ -31,7 +31,7 @@ func (i Identity) String() string {
 	return fmt.Sprintf("node %s (%v) of cluster %016x", i.Name, i.NodeID, i.Cluster)
 }
 
-// newNodeID returns a random id above 1000. Lower ones are reserved for test scripts.
+// newNodeID returns a random id above 1000. Lower ids are reserved for test scripts.
 func newNodeID() replication.NodeID {
 	for {
 		var b [8]byte

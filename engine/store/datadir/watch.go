@@ -20,7 +20,7 @@ type Watch struct {
 	held map[string]*os.File
 }
 
-// NewWatch returns the Watch of an open directory on the disk. The first Check notes its files.
+// NewWatch returns the Watch of an open directory on the disk. The first Check records the directory's files.
 func NewWatch(path string) *Watch { return &Watch{path: path, held: make(map[string]*os.File)} }
 
 // Check returns an error with ErrGone, or nil. It ignores other failures of the disk, which the store notices when it

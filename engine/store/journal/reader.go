@@ -12,8 +12,8 @@ import (
 )
 
 // Check finds the end of a journal, reading from the saved Start on. No Writer may have the journal open. The caller
-// knows that all records below synced were synced. Check returns the Start for the next Writer, or an error if synced
-// records are lost.
+// knows that all records with numbers below the parameter synced were durable. Check returns the Start for the next
+// Writer, or an error if synced records are lost.
 func (d Dir) Check(saved Start, synced uint64) (Start, error) {
 	r, err := d.newReader(saved)
 	if err != nil {
@@ -147,8 +147,8 @@ func (r *reader) findLaterFrame() (bool, error) {
 	return false, nil
 }
 
-// load reads the frame that begins at offset into r.frame. It reports whether the frame is intact and accepted by
-// wanted.
+// load reads the frame that begins at offset into r.frame. It reports whether the frame is intact and accepted by the
+// function wanted.
 func (r *reader) load(f *file, offset int64, wanted func(Start) bool) (bool, error) {
 	if offset+headerSize > f.size {
 		return false, nil

@@ -34,8 +34,8 @@ func (d Dir) NewWipe() (*Wipe, error) {
 func (w *Wipe) Left() uint64 { return uint64(w.size[0] - w.done[0] + w.size[1] - w.done[1]) }
 
 // Step overwrites the next part of the idle file, and syncs it. saved must be the Start of the current segment, and
-// the Writer must not rotate during the call (J7). If wiped is false, the idle file is fully overwritten, and the
-// caller has to make a checkpoint so that the other file becomes idle.
+// the Writer must not rotate during the call (J7). If the result wiped is false, the idle file is fully overwritten,
+// and the caller has to make a checkpoint so that the other file becomes idle.
 func (w *Wipe) Step(saved Start) (wiped bool, err error) {
 	idle := (saved.Segment + 1) % files
 	n := min(int64(len(w.zeros)), w.size[idle]-w.done[idle])

@@ -21,8 +21,8 @@ type Writer struct {
 	written atomic.Int64  // see Written
 
 	opened time.Time
-	// began is when the running sync started, counted from opened, or 0 if none is running. took is how long the last
-	// sync took.
+	// The field began is when the running sync started, counted from the time in the field opened, or 0 if none is
+	// running. The field took is how long the last sync took.
 	began, took atomic.Int64
 
 	turn      sync.Cond // see awaitTurn; its lock guards turnTaken

@@ -100,7 +100,7 @@ func (r *replica) apply(w *replication.Write) {
 	}
 }
 
-// upTo returns the entries up to and with id.
+// upTo returns the entries up to and including id.
 func (r *replica) upTo(id replication.EntryID) []replication.Entry {
 	i, found := r.find(id)
 	if found {

@@ -120,7 +120,7 @@ func (st *Stream) expand(outline object.Manifest, want object.Span, open func(pa
 // list.
 func (s *Service) outline(ctx context.Context, st *Stream, want object.Span) (m object.Manifest, err error) {
 	m, _ = s.cache.peek(st.outlineKey()).(object.Manifest)
-	for own := false; !own && err == nil && Holes(m, want, st.Lost()) != nil; { // another caller's load may be for an older catalog
+	for own := false; !own && err == nil && Holes(m, want, st.Lost()) != nil; { // another caller may have begun the shared load with an older catalog
 		known := m.Within(SpanOf(st.Extent()))
 		var it *item
 		it, own = s.cache.start(ctx, part{key: outlineLoad(st.outlineKey()), load: func(ctx context.Context) (any, error) {

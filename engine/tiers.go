@@ -22,7 +22,8 @@ type Tiers struct {
 // Archive has the entries that were evicted from the members. Package archive implements it. Its errors are of type
 // *Error.
 type Archive interface {
-	// Resolve returns where a stream begins, given that its replicas begin with the entry local.
+	// Resolve returns where a stream begins, given that its replicas begin with the entry given by the parameter
+	// local.
 	Resolve(ctx context.Context, id replication.StreamID, local replication.EntryID) (Archived, error)
 	// Known is like Resolve, but never waits. It may miss the latest trims.
 	Known(id replication.StreamID, local replication.EntryID) Archived
@@ -30,14 +31,16 @@ type Archive interface {
 	Scan(id replication.StreamID) ArchiveScan
 	// AsOfNow returns the archive as it is now, for reads after later trims.
 	AsOfNow() PastArchive
-	// FirstSince returns the first archived entry at or above from that was not appended before wall.
+	// FirstSince returns the first archived entry that was appended at or after the time wall. The search begins at
+	// the entry given by the parameter from.
 	FirstSince(ctx context.Context, id replication.StreamID, from replication.EntryID, wall int64) (replication.EntryID, error)
 	// Before returns the position and the time of the entry before an archived one.
 	Before(ctx context.Context, id replication.StreamID, entry replication.EntryID) (replication.Entry, error)
 	// ReadBack returns an error unless the object store now has an intact object for each archived entry in
-	// first..last. If the position own is among those entries, the archived entry must match it.
+	// first..last. If the position in the parameter own is among those entries, the archived entry must match it.
 	ReadBack(ctx context.Context, id replication.StreamID, first, last replication.EntryID, own replication.Position) error
-	// Trim carries out a trim of committed entries. It calls replicas to trim the local part.
+	// Trim carries out a trim of committed entries. It calls the function replicas to trim the part that is on the
+	// members.
 	Trim(ctx context.Context, req TrimRequest, replicas func() error) error
 }
 
@@ -57,7 +60,8 @@ type PastArchive interface {
 // it, all entries before Error.Entry are older than that time.
 var ErrAbandoned = errors.New("the entry was lost, and is abandoned")
 
-// Archived says where a stream begins, and that the entries First..Last are archived; none if First is above Last.
+// Archived says where a stream begins, and which of its entries are archived. Those are the entries First..Last. No
+// entry is archived if First is above Last.
 type Archived struct {
 	First replication.EntryID
 	Last  Mark
@@ -97,8 +101,8 @@ func (t *Tiers) known(id replication.StreamID, local replication.EntryID) Archiv
 	return Archived{First: local}
 }
 
-// First returns the first entry of a stream, given that its replicas begin with the entry local. Like Engine.Known,
-// it asks no other node.
+// First returns the first entry of a stream, given that its replicas begin with the entry given by the parameter
+// local. Like Engine.Known, it asks no other node.
 func (t *Tiers) First(id replication.StreamID, local replication.EntryID) replication.EntryID {
 	return t.known(id, local).First
 }

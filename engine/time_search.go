@@ -13,9 +13,9 @@ type timeSearch struct {
 	wall        int64
 	early, late sighting // the wanted entry is above early, and not above late
 	left        int      // the remaining guesses: what a binary search may need, plus spareGuesses
-	// holeLow and holeHigh are the lowest and the highest entry between early and late that could not be read, or 0
-	// if there is none. The search assumes that all entries between them are unreadable too, since trying each could
-	// take hours.
+	// holeLow and holeHigh are the lowest and the highest entry between the fields early and late that could not be
+	// read, or 0 if there is none. The search assumes that all entries between them are unreadable too, since trying
+	// each could take hours.
 	holeLow, holeHigh replication.EntryID
 }
 
@@ -54,13 +54,13 @@ func (t *timeSearch) maybeGuess() (id replication.EntryID, ok bool) {
 	return t.interpolate(), true
 }
 
-// interpolate returns an entry between early and late.
+// interpolate returns an entry between t.early and t.late.
 func (t *timeSearch) interpolate() replication.EntryID {
 	span := t.late.id - t.early.id
 	part := float64(t.wall-t.early.time) / float64(t.late.time-t.early.time)
 	part += (0.5 - part) / 32 // so that the wanted entry is probably on the shorter side
 	id := t.early.id + replication.EntryID(part*float64(span))
-	// If the guesses were bad so far, the next ones have to halve the rest.
+	// If the guesses were bad so far, the next ones have to halve the remaining range.
 	t.left = max(t.left-1, 0)
 	if most := max(replication.EntryID(1)<<min(t.left, 63), (span+1)/2); span > most {
 		id = min(max(id, t.late.id-most), t.early.id+most)
@@ -98,8 +98,8 @@ func (t *timeSearch) leaveHole() {
 	}
 }
 
-// maybeResult returns the entry after the last one that was seen to be early, or from if there is none. ok is false if
-// the wanted entry may be in the hole.
+// maybeResult returns the entry after the last one that was seen to be too early. If no such entry was seen, it
+// returns the start of the searched range. The result ok is false if the wanted entry may be in the hole.
 func (t *timeSearch) maybeResult() (id replication.EntryID, ok bool) {
 	if !t.early.seen {
 		return t.from, t.holeHigh == 0

@@ -83,7 +83,8 @@ func (e *Engine) askBeforeTrim(ctx context.Context, req TrimRequest) error {
 	}
 }
 
-// explainShortTrim returns the error for a trim that a majority has carried out only up to the entry kept.
+// explainShortTrim returns the error for a trim that a majority has carried out only up to the entry given by the
+// parameter kept.
 func (e *Engine) explainShortTrim(ctx context.Context, req TrimRequest, kept replication.EntryID) error {
 	base := req.First - 1
 	scan := e.ReadWithin(ReadRequest{Stream: req.Stream, Config: req.Config, From: base, To: base}, Bounds{Commit: base})
@@ -98,7 +99,7 @@ func (e *Engine) explainShortTrim(ctx context.Context, req TrimRequest, kept rep
 		Hint:   "Repeat the statement when walle.replicas shows no missing entries and no lag."}
 }
 
-// trimReplicas is trimMajority, and also tells the stream's writer.
+// trimReplicas is like trimMajority, but also tells the stream's writer.
 func (e *Engine) trimReplicas(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
 	first, err := e.trimMajority(ctx, req)
 	if err == nil {
@@ -109,7 +110,8 @@ func (e *Engine) trimReplicas(ctx context.Context, req TrimRequest) (replication
 	return first, err
 }
 
-// trimMajority deletes the entries below req.First from the members, and returns the lowest that a majority keeps.
+// trimMajority deletes the entries below req.First from the members, and returns the lowest entry that a majority
+// keeps.
 func (e *Engine) trimMajority(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
 	first, err := e.trimOnce(ctx, req, false, e.Patience.ForWrite(e.cfg.QuestionTimeout))
 	if err == nil && first == 0 {

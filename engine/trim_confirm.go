@@ -47,7 +47,7 @@ func errUnconfirmedTrim(id replication.StreamID, first replication.EntryID, caus
 		Detail: fmt.Sprintf("A replica is trimmed to entry %d, and no majority confirms that trim.", first)}
 }
 
-// decideTrim is completeTrim, unless this node already knows that a majority has the trim.
+// decideTrim calls completeTrim, unless this node already knows that a majority has the trim.
 func (s *Ends) decideTrim(ctx context.Context, t Target, first replication.EntryID) (decided bool, err error) {
 	e := s.engine
 	if e.isTrimmedOnMajority(t.Stream, first) {
@@ -64,8 +64,8 @@ func (s *Ends) decideTrim(ctx context.Context, t Target, first replication.Entry
 // confirms the caller's trim too. Sending many requests would not help: a replica keeps only a few until its write is
 // done, and drops the others.
 //
-// If no other read is confirming, later reads wait for the caller until it calls done. A read waits only once, so
-// that the delays of failures do not add up.
+// If no other read is confirming, later reads wait for the caller until it calls the returned function. A read waits
+// only once, so that the delays of failures do not add up.
 func (s *Ends) awaitFirstReader(ctx context.Context, id replication.StreamID) (done func()) {
 	own := make(chan struct{})
 	if other, found := s.confirming.LoadOrStore(id, own); found {
@@ -103,8 +103,8 @@ func (e *Engine) completeTrim(ctx context.Context, t Target, first replication.E
 	return true, nil
 }
 
-// furthestTrim returns the highest first entry among the answers of a majority. If all is set, it waits for every
-// member that answers in time.
+// furthestTrim returns the highest first entry among the answers of a majority. If the parameter all is true, it waits
+// for every member that answers in time.
 func (e *Engine) furthestTrim(ctx context.Context, t Target, all bool) replication.EntryID {
 	first := replication.EntryID(1)
 	for _, s := range e.statuses(ctx, t.Stream, e.newest(t.Stream, t.Config), all, e.Patience.question()) {
@@ -122,7 +122,7 @@ func (e *Engine) isTrimmedOnMajority(id replication.StreamID, first replication.
 	return first <= e.cache[id].trimmed
 }
 
-// rememberTrimmed is remember for a first entry that is durable on a majority.
+// rememberTrimmed is like the method remember, but for a first entry that is durable on a majority.
 func (e *Engine) rememberTrimmed(id replication.StreamID, asked replication.Configuration, first replication.EntryID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 // to give up archived entries. To vacate the place takes as long as reading the copy, so it happens in the
 // background.
 
-// afterMove reports whether a copy of a stream is being moved out of the replica's place. If so, it records want as
-// the replica to host afterwards. A nil want means that no replica is wanted.
+// afterMove reports whether a copy of a stream is being moved out of the replica's place. If so, it records the
+// parameter want as the replica to host afterwards. A nil value means that no replica is wanted.
 func (rs *Replicas) afterMove(id replication.StreamID, want *hosting) (moving bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()

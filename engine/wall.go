@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/engine/clock"
 )
 
-// comparing is a clock that corrects the machine's time of day by that of other nodes: see package clock.
+// The interface comparing describes a clock that corrects the machine's time of day by comparing it with the clocks of
+// other nodes: see package clock.
 type comparing interface {
 	EnsureCompared(context.Context)
 	Correct(wall int64) int64
@@ -47,7 +48,7 @@ func (e *Engine) Ahead(ctx context.Context, t time.Time) time.Duration {
 	return 0
 }
 
-// TimeOfDay converts now, a fresh result of time.Now, to the time that a new entry would get. The two differ if the
+// TimeOfDay converts a fresh result of time.Now to the time that a new entry would get. The two differ if the
 // machine's clock is wrong.
 func (e *Engine) TimeOfDay(now time.Time) time.Time {
 	if c, ok := e.cfg.Clock.(comparing); ok {

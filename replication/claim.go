@@ -40,8 +40,8 @@ type round struct {
 	step  step
 	at    Time // when to continue without further answers
 	asked Time // when the members were asked for their promises
-	// giveUp is when the current step times out. While preparing, the round then tries unreadable logs again, or
-	// starts over if a replica has refused. In later steps it starts over.
+	// giveUp is when the current step times out. After a timeout in stepPreparing, the round tries the unreadable logs
+	// again, or starts over if a replica has refused. After a timeout in a later step, the round starts over.
 	giveUp  Time
 	attempt int
 	probes  int  // how often the members were probed
@@ -51,7 +51,8 @@ type round struct {
 
 	awaitsOwner bool // a Quiet writer puts off its rise until its owner's next request: see Writer.rise
 	answered    bool // a majority has answered a Probe
-	// prepares counts how often the members were asked for a term. Unlike attempt, it is not reset by waitInLine.
+	// The field prepares counts how often the members were asked for a term. Unlike the field attempt, it is not reset
+	// by waitInLine.
 	prepares int
 	workedAt Time // when a majority last made progress on the claim: see storing.go
 	// behindNode counts how often a ClaimNoWait claim has waited for a claim that a node made for its own purposes.
@@ -365,13 +366,13 @@ func (w *Writer) overtaken() bool {
 	return false
 }
 
-// refused handles a refusal. It is final for this replica in this round. The round ends when
-// too few replicas are left for a majority.
+// refused handles a refusal. A replica that has refused takes no further part in this round. The round ends when too
+// few replicas are left for a majority.
 func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 	w.round.seen = max(w.round.seen, m.Promised)
 	if m.Reason == RefusedUnknown || m.Reason == RefusedConfig || m.Reason == RefusedDamaged {
-		// That node or this one has not yet heard of a change in the catalog, so the
-		// claim keeps asking. A damaged replica counts as one that does not answer.
+		// Either the replica's node or this node has not yet heard of a change in the catalog, so the claim keeps
+		// asking. A damaged replica counts as one that does not answer.
 		if w.refusal.Reason == 0 {
 			w.refusal = m
 		}
@@ -527,7 +528,7 @@ func (w *Writer) completeRound(now Time) {
 	}
 }
 
-// fail ends a claim that can't get the stream, and must not wait.
+// fail ends a claim that cannot get the stream and is not allowed to wait for it.
 func (w *Writer) fail(out *Output) {
 	w.withdraw(true, out)
 	w.phase = Failed

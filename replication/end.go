@@ -12,7 +12,7 @@ type AskEnd struct {
 	Catalog EntryID // the version of the asking node's catalog
 }
 
-// End answers AskEnd.
+// End is the answer to an AskEnd.
 type End struct {
 	First EntryID // the entries below it are trimmed
 
@@ -67,8 +67,9 @@ func (r *Replica) Standing() Standing {
 	return s
 }
 
-// Awaited tells a Writer that a read on node By waits for the commit of the entries taken so far. The writer then
-// sends the notices of those commits without delay: to that node, or to all members if that node has no replica.
+// Awaited tells a Writer that a read on the node in the field By waits for the commit of the entries taken so far. The
+// writer then sends the notices of those commits without delay: to that node, or to all members if that node has no
+// replica.
 type Awaited struct{ By NodeID }
 
 func (Awaited) input() {}

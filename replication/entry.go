@@ -103,7 +103,7 @@ func EntriesOf(m Message) []Entry {
 	return nil
 }
 
-// checkPiece is CheckRun for entries whose predecessor may be unknown: prev is then the zero
+// checkPiece is like CheckRun, but the predecessor of the entries may be unknown. The parameter prev is then the zero
 // Position.
 func checkPiece(prev Position, entries []Entry) error {
 	if len(entries) > 0 && !follows(prev, entries) {

@@ -61,13 +61,13 @@ type forgetting struct {
 	complete []complete // the progress of the other members of the current configuration
 }
 
-// complete says that a member has had all entries up to commit.
+// A value of type complete records that a member has had all entries up to the field commit.
 type complete struct {
 	node   NodeID
 	commit EntryID
 }
 
-// long reports whether h has terms to forget.
+// long reports whether history h is so long that some of its terms should be forgotten.
 func (f *forgetting) long(h History) bool { return f.keep.N > 0 && len(h) > 2*f.keep.N }
 
 // heard records a member's answer.

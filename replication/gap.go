@@ -40,7 +40,7 @@ type backfill struct {
 	ownCopy bool     // this replica has set entries in doubt aside, so its own node is a source too
 }
 
-// above is the entry right above a gap.
+// The type above describes the entry right above a gap.
 type above struct {
 	id    EntryID
 	sum   Sum
@@ -48,7 +48,7 @@ type above struct {
 	none  bool // the entry is neither readable nor known to be committed
 }
 
-// jump continues the log from to, which is committed, and remembers the skipped entries as a
+// jump continues the log from the committed entry given by the parameter to, and remembers the skipped entries as a
 // gap.
 func (r *Replica) jump(to mark) {
 	g := Gap{Lo: r.tail.ID + 1, Hi: to.ID, LoChain: r.tail.Chain, HiChain: to.Chain, HiAt: to.at}
@@ -149,7 +149,7 @@ func (r *Replica) aboveRead(now Time, in ReadDone, out *Output) {
 	}
 }
 
-// aboveOf returns the first of entries as the entry above a gap.
+// aboveOf returns the first of the given entries, in the form that describes the entry above a gap.
 func aboveOf(entries []Entry) above {
 	return above{id: entries[0].ID, sum: entries[0].Sum, chain: entries[0].Chain}
 }
@@ -205,7 +205,7 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 		r.backfillFailed(now)
 	case m.Answer == Have && r.closes(r.state.Gaps[i], m):
 		b.failed, b.overdue = 0, Fetch{}
-		if !expected { // prefer it: the member asked since would first send a useless chunk (testdata/gap/late_donor)
+		if !expected { // prefer this sender: the member that was asked later would first send a useless chunk (testdata/gap/late_donor)
 			b.next = max(slices.Index(r.donors(), env.From), 0)
 		}
 		b.writing++

@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// Segment says that the entries of a term begin at Start. They end where the next segment
-// starts.
+// Segment says that the entries of a term begin at Start. Those entries end where the next segment starts.
 type Segment struct {
 	Term  Term
 	Start EntryID
@@ -52,8 +51,8 @@ func (h History) UpTo(tail EntryID) History {
 	return h[:n:n]
 }
 
-// Extend returns h with a segment for term t that starts at start. Segments of h that start
-// there or later are dropped: they have no entries.
+// Extend returns h with a segment for term t that begins at the given entry. Segments of h that start there or later
+// are dropped: they have no entries.
 func (h History) Extend(t Term, start EntryID) History {
 	n := len(h)
 	for n > 0 && h[n-1].Start >= start {
@@ -73,8 +72,8 @@ func Common(a History, aEnd EntryID, b History, bEnd EntryID) EntryID {
 		if i >= 0 && j >= 0 && a[i].Term == b[j].Term {
 			return end
 		}
-		// They differ at end. Go back to before the segment that began later: above that point
-		// the two terms stay the same.
+		// The two logs differ at the entry in the variable end. Go back to before the segment that began later: above
+		// that point the two terms stay the same.
 		var start EntryID
 		if i >= 0 {
 			start = max(start, a[i].Start)

@@ -39,7 +39,7 @@ type Attempt struct {
 // IsZero reports whether a belongs to no program.
 func (a Attempt) IsZero() bool { return a.Number == 0 }
 
-// SharesSecret reports whether both attempts were made with the same token, by whatever roles.
+// SharesSecret reports whether both attempts were made with the same token, regardless of their roles.
 func (a Attempt) SharesSecret(b Attempt) bool {
 	return !a.IsZero() && !b.IsZero() && a.Program == b.Program
 }
@@ -79,7 +79,7 @@ func (h Holder) Attempt() (a Attempt) {
 	return Attempt{Program: [16]byte(b), Role: binary.BigEndian.Uint32(b[16:]), Number: binary.BigEndian.Uint64(b[20:])}
 }
 
-// Succeeds reports whether h is a later attempt of the program that made other.
+// Succeeds reports whether h is a later attempt of the program that made the holder in the parameter other.
 func (h Holder) Succeeds(other Holder) bool { return h.Attempt().Succeeds(other.Attempt()) }
 
 // String returns the name, which is all that people may see of a holder.

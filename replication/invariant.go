@@ -11,8 +11,8 @@ type Violation struct {
 
 func (v Violation) Error() string { return "invariant " + v.Invariant + " broken: " + v.Detail }
 
-// must panics with a Violation unless ok. Its args are evaluated even when ok. In code that
-// runs for every entry or message, use violated behind an if.
+// must panics with a Violation if ok is false. The arguments are evaluated even when ok is true. So code that runs for
+// every entry or message should test the condition itself, and call the function violated.
 func must(ok bool, invariant, format string, args ...any) {
 	if !ok {
 		violated(invariant, format, args...)

@@ -69,8 +69,8 @@ type line struct {
 	last   uint64  // see LineStatus
 	called ClaimID // the claim that was last told that the stream is free; zero while the stream is held
 	due    Time    // when callNext has to check the line again
-	// awake is when every live claim should have answered the wake-up call. Until then a silent claim may just be
-	// asleep. It is Never while the stream is held.
+	// The field awake is the time by which every live claim should have answered the wake-up call. Until then a silent
+	// claim may just be asleep. It is Never while the stream is held.
 	awake Time
 }
 
@@ -109,7 +109,7 @@ func (l *line) enter(p place) {
 	l.places = l.places[:min(len(l.places), lineMax)]
 }
 
-// remove drops the places for which gone returns true.
+// remove drops the places for which the function gone returns true.
 func (l *line) remove(gone func(place) bool) {
 	l.places = slices.DeleteFunc(l.places, gone)
 	if len(l.places) == 0 {
@@ -176,7 +176,8 @@ func (r *Replica) passOver(now Time, c ClaimID) {
 	}
 }
 
-// callNext tells the next claim once that the stream is free. If that message is lost, the claim's next Probe finds out.
+// callNext tells the next claim in the line that the stream is free, but only once. If that message is lost, the
+// claim's next Probe finds out.
 func (r *Replica) callNext(now Time, out *Output) {
 	l := &r.line
 	if len(l.places) == 0 {

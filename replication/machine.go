@@ -58,8 +58,8 @@ type TrimTo struct{ First EntryID }
 // lease back.
 type Close struct{ Release bool }
 
-// Evict tells a Writer that memory is short. Of the entries that it keeps for replicas that are
-// behind, only the newest Keep bytes may stay.
+// Evict tells a Writer that memory is short. Of the entries that it keeps for replicas that are behind, only the
+// newest may stay, up to a total of Keep bytes.
 type Evict struct{ Keep int }
 
 // Renew asks a Writer to renew its lease now.
@@ -113,9 +113,9 @@ type Write struct {
 	Lazy    bool    // nothing waits for this write: it needs no sync of its own
 }
 
-// State is what a replica stores besides its entries and its commit. It plays the part of Raft's HardState: it
-// records the replica's promise, so that a restarted node neither promises a term twice nor forgets a lease. It also
-// describes the shape of the log: where the log begins, which terms it has, and which entries are missing.
+// State is what a replica stores besides its entries and its commit. It plays the part of Raft's HardState: it records
+// the replica's promise, so that a restarted node neither promises a term twice nor forgets a lease. It also describes
+// the shape of the log: where the log begins, which terms it has, and which entries are missing.
 //
 // State is small and changes rarely, so it is always written as a whole. A Write stores it atomically with the
 // entries that it describes.
@@ -125,8 +125,9 @@ type State struct {
 	Claim    ClaimID       // the claim that Promised was promised to
 	Holder   Holder        // that claim's description of itself
 	Lease    time.Duration // the lease that appends of term Promised renew
-	// Wait is the length of the longest lease of an earlier term that may still have been running when Promised was
-	// promised. After a restart, the replica waits this long again before it answers the Prepare.
+	// Wait is the length of the longest lease of an earlier term that may still have been running when the replica
+	// promised the term in the field Promised. After a restart, the replica waits this long again before it answers
+	// the Prepare.
 	Wait     time.Duration
 	Released bool // the lease of Promised was given back
 	History  History
@@ -142,8 +143,8 @@ type State struct {
 	// had other members or configurations before. Its last segment stands for that term and all later ones: see
 	// forget.go.
 	Alone History
-	// Reigns is adopted together with History. In between, the replica changes it only to record how the newest reign
-	// has ended: see reign_list.go.
+	// Reigns is adopted together with History. Between two adoptions, the replica changes it only to record how the
+	// newest reign has ended: see reign_list.go.
 	Reigns Reigns
 }
 

@@ -25,8 +25,8 @@ const (
 	pollMaxUnanswered = 30 * time.Second
 )
 
-// measure finds the commit without a writer, so that acknowledged entries can be read after their writer has died.
-// The replica probes the other members, which changes nothing on them.
+// The type measure finds the commit without a writer, so that acknowledged entries can be read after their writer has
+// died. The replica probes the other members, which changes nothing on them.
 //
 // An entry is committed if a majority holds it durably in logs of one term, and each of these logs has reached the
 // start of that term (durableTerm). Each replica then took the entry from that term's writer before it promised a
@@ -96,8 +96,7 @@ func (r *Replica) askOthers(m Message, out *Output) {
 	}
 }
 
-// staggered returns d plus up to a quarter, so that streams which restart together do not ask
-// at the same time.
+// staggered returns d plus up to a quarter of d, so that streams which restart together do not ask at the same time.
 func (r *Replica) staggered(d time.Duration) time.Duration {
 	return d + time.Duration(mix(uint64(r.stream), uint64(r.self))%uint64(d/4))
 }

@@ -3,9 +3,9 @@ package replication
 import "slices"
 
 // The catalog decides the configurations of a stream and numbers them. It sends Configure to each replica and each
-// writer when there is a new one. Claims do the rest: a term has one configuration, and a replica promises terms only
-// in the newest configuration that it knows. So the members change when a term begins, never within it. A serving
-// writer rises at once.
+// writer when there is a new configuration. Claims do the rest: a term has one configuration, and a replica promises
+// terms only in the newest configuration that it knows. So the members change when a term begins, never within it. A
+// serving writer takes a new term at once.
 
 // Configure tells a Replica or a Writer about a newer configuration of the stream.
 type Configure struct{ Config Configuration }
@@ -144,9 +144,9 @@ func (c Configuration) Served(reports map[NodeID]Report) bool {
 // term, or is void. So a new member counts only if it knows the entries to be committed. An old member counts if it
 // may have a copy.
 //
-// committed must be at least the last entry that was committed when Served became true, and the reports must be newer
-// than that moment. Entries that are committed later are on a majority of c.Members anyway, since a replica jumps
-// only over committed entries.
+// The parameter committed must be at least the last entry that was committed when Served became true, and the reports
+// must be newer than that moment. Entries that are committed later are on a majority of c.Members anyway, since a
+// replica jumps only over committed entries.
 //
 // If an entry is damaged on every replica, the old members stay. It would be wrong to compare instead how many
 // entries each replica lacks: an old member that lacks more entries at the moment may still have some that the others
@@ -168,7 +168,8 @@ func (c Configuration) Copied(reports map[NodeID]Report, committed EntryID) bool
 	return count(c.Members, has) >= max(1, min(count(c.Old, mayHave), len(c.Members)))
 }
 
-// Complete reports whether every node of c has answered, and holds all entries up to committed durably.
+// Complete reports whether every node of c has answered, and holds all entries durably, up to the entry given by the
+// parameter committed.
 func (c Configuration) Complete(reports map[NodeID]Report, committed EntryID) bool {
 	return !slices.ContainsFunc(c.Nodes(), func(n NodeID) bool {
 		r, ok := reports[n]

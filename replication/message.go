@@ -127,8 +127,8 @@ type Append struct {
 	Commit  EntryID  // known to be committed by the writer
 	First   EntryID  // entries below are trimmed
 	SentAt  Time     // the writer's clock, for its lease
-	// Jump says that the writer holds nothing below Prev any more, and that Prev is committed.
-	// A replica that ends before Prev continues from there and leaves a gap.
+	// Jump says that the writer holds nothing below Prev any more, and that Prev is committed. A replica whose log
+	// ends before Prev continues from there and leaves a gap.
 	Jump bool
 	// Notice says that the message only tells the commit, and needs no answer. A transport may clear it.
 	Notice bool
@@ -150,9 +150,9 @@ type Appended struct {
 	Unread bool
 }
 
-// Fetch asks for the entries From..To. If they do not all fit into MaxBytes, the answer has the
-// highest ones. With a Term, the request comes from the claim of that term, which may see
-// uncommitted entries. Without one, it gets only committed entries.
+// Fetch asks for the entries From..To. If they do not all fit into MaxBytes, the answer has the highest ones. With a
+// Term, the request comes from the claim of that term, which may see uncommitted entries. A request without a Term
+// gets only committed entries.
 type Fetch struct {
 	Term     Term
 	From, To EntryID
@@ -187,8 +187,8 @@ type Summarize struct{}
 // stays true for ever.
 type Summary struct {
 	Term Term
-	// History covers the entries up to Commit. If the term of Commit is forgotten, it has the term that begins above
-	// Commit.
+	// History covers the entries up to Commit. If the term of Commit is forgotten, History has the term that begins
+	// above Commit.
 	History  History
 	Commit   Position // its chain is 0 if the entry can't be read
 	CommitAt int64    // AppendedAt of Commit

@@ -11,19 +11,20 @@ const (
 	// readers. The commit does not wait at all if the last append came too late to carry the previous commit.
 	commitDelayMin = time.Millisecond
 	commitDelayMax = 50 * time.Millisecond
-	// UnreadDelay limits how long a commit waits if the replica has no readers. It is well below measureAfter, when the
-	// replica would ask the others.
+	// UnreadDelay limits how long a commit waits if the replica has no readers. It is well below measureAfter, the
+	// time after which the replica would ask the other members.
 	UnreadDelay = 100 * time.Millisecond
 	// unreadStep batches the delayed notices of many streams: they are sent at multiples of this time.
 	unreadStep = Time(20 * time.Millisecond)
 )
 
-// Readers tells a Replica whether anything reads its log. A new Replica assumes so.
+// Readers tells a Replica whether anything reads its log. A new Replica assumes that it has readers.
 type Readers struct{ Present bool }
 
 func (Readers) input() {}
 
-// readers handles a change of Readers. The writer may be holding back a commit, so it hears of a new reader at once.
+// readers handles a change of Readers. The writer may be holding back a commit, so the replica tells the writer of a
+// new reader at once.
 func (r *Replica) readers(in Readers, out *Output) {
 	arrived := r.unread && in.Present
 	r.unread = !in.Present

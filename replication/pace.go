@@ -4,16 +4,16 @@ import "time"
 
 // Pace is how long a round trip between nodes has lately taken, if that is longer than UsualTrip; otherwise it is 0.
 //
-// The timeouts of this package and of the layers above it suit round trips up to UsualTrip. When links or processors are
-// slower than that, a fixed timeout ends work that is about to succeed, and the next try fares no better. So those
-// timeouts are stretched in proportion. Leases that clients ask for are not, and no invariant depends on the pace.
-// Package pace measures it.
+// The timeouts of this package and of the layers above it suit round trips up to UsualTrip. When links or processors
+// are slower than that, a fixed timeout ends work that is about to succeed, and the next try fares no better. So those
+// timeouts are stretched in proportion. Leases that clients ask for are not stretched, and no invariant depends on the
+// pace. Package pace measures the pace.
 type Pace time.Duration
 
 // UsualTrip is the longest round trip for which no timeout is stretched.
 const UsualTrip = 200 * time.Millisecond
 
-// PaceOf returns the pace of nodes whose round trips take trip.
+// PaceOf returns the pace of nodes whose round trips take the given time.
 func PaceOf(trip time.Duration) Pace {
 	if trip <= UsualTrip {
 		return 0

@@ -39,10 +39,11 @@ type peer struct {
 	owing owing
 	// promise is the replica's promise of Writer.term, or nil. It describes the log as it was before Begin.
 	promise *Promise
-	// unreadable says that an earlier round chose this replica's log and could not read it. The replica's promise then
-	// does not count towards a majority, until the claim has waited in vain for a majority without it.
+	// The field unreadable says that an earlier round chose this replica's log and could not read it. The replica's
+	// promise then does not count towards a majority, until the claim has waited in vain for a majority without it.
 	unreadable bool
-	// refused is why the replica takes no part in this term, or 0. While it is set, serve sends the replica nothing.
+	// The field refused says why the replica takes no part in this term, or 0. While it is set, serve sends the
+	// replica nothing.
 	refused Reason
 	// refusedBy is the claim that the replica has promised instead, and refusedFor is the term of that promise. The
 	// writer is fenced when a majority of the members names the same claim. While the members change, a majority of
@@ -50,10 +51,11 @@ type peer struct {
 	// keepsOldMembers.
 	refusedBy  ClaimID
 	refusedFor Term
-	// released says that the replica has answered Release. A releasing writer is closed when a majority has.
+	// The field released says that the replica has answered Release. A releasing writer is closed when a majority has
+	// answered.
 	released bool
 
-	// following says that the replica has acknowledged Begin, so its log is a prefix of the writer's.
+	// The field following says that the replica has acknowledged Begin, so its log is a prefix of the writer's.
 	//
 	// Invariant: following implies promise != nil. Only peers that follow count for the commit (I5) and the lease (I8).
 	following bool
@@ -62,13 +64,15 @@ type peer struct {
 	// Invariant: flush never falls, and flush <= window.tail() (I3). It is 0 until the peer follows.
 	flush EntryID
 	// flushEnd is the window's offset at flush, or an earlier offset if the window has dropped that entry. No Append
-	// with entries starts Limits.Peer bytes or more beyond flushEnd, which limits what a replica that hangs is sent.
+	// with entries starts Limits.Peer bytes or more beyond flushEnd, which limits how much is sent to a replica that
+	// hangs.
 	flushEnd uint64
-	// sent is a point that the replica was sent or told to jump to, together with the window's offset there. It lets
-	// flushEnd advance even after the window has dropped the entry. It is replaced only once flush has reached it.
+	// The field sent is an entry that was sent to the replica, or to which the replica was told to jump, together with
+	// the window's offset there. It lets flushEnd advance even after the window has dropped the entry. It is replaced
+	// only once flush has reached it.
 	sent reach
-	// next is the next entry to send. The entries between flush and next are unacknowledged, and while there are any,
-	// retryAt applies. If next <= window.base.ID, the next Append makes the replica jump.
+	// The field next is the next entry to send. The entries between flush and next are unacknowledged, and while there
+	// are any, retryAt applies. If next <= window.base.ID, the next Append makes the replica jump.
 	//
 	// Invariant: next <= window.tail()+1. It falls only when the replica reports a hole.
 	next EntryID
@@ -79,21 +83,23 @@ type peer struct {
 	commit  EntryID
 	unread  bool
 	awaited EntryID
-	// rewound is when next was last moved back. The writer ignores the report of a hole if it answers an Append from
-	// before then. rewinds counts how often next was moved back since flush last advanced: see futileRewinds.
+	// The field rewound is when the field next was last moved back. The writer ignores the report of a hole if it
+	// answers an Append from before then. The field rewinds counts how often the field next was moved back since flush
+	// last advanced: see futileRewinds.
 	rewound Time
 	rewinds int
-	// rewinding is set when next falls, and cleared when the replica reports that it has all entries below next.
-	// Meanwhile the replica is sent only one Append with entries, and resent says that this has happened.
+	// The field rewinding is set when the field next falls, and cleared when the replica reports that it has all
+	// entries below the field next. Meanwhile the replica is sent only one Append with entries, and the field resent
+	// says that this has happened.
 	rewinding bool
 	resent    bool
-	// full says that the replica's disk is nearly full: see withheld. A refused proposal makes the writer ask the
-	// replica again, but not before askFullAt.
+	// The field full says that the replica's disk is nearly full: see withheld. A refused proposal makes the writer
+	// ask the replica again, but not before askFullAt.
 	full      bool
 	askFullAt Time
 
-	// sentAt is when the newest Append that asks for an answer was sent. renewed is the value of sentAt for which
-	// Writer.underway has last sent a renewal, so renewed <= sentAt.
+	// sentAt is when the newest Append that asks for an answer was sent. The field renewed is the value of sentAt for
+	// which Writer.underway has last sent a renewal, so renewed <= sentAt.
 	sentAt  Time
 	renewed Time
 	// movedAt is when entries last made progress towards the replica without a commit: see Writer.moved.
@@ -103,8 +109,8 @@ type peer struct {
 	//
 	// Invariant: leaseFrom never falls, and following implies leaseFrom >= Writer.startAt.
 	leaseFrom Time
-	// silent says that the writer is deaf (see isDeaf), and has not heard from this replica for the length of a
-	// lease: see onlyAsks. heardAt is when an answer to a Probe last ended such a silence.
+	// The field silent says that the writer is deaf (see isDeaf), and has not heard from this replica for the length
+	// of a lease: see onlyAsks. heardAt is when an answer to a Probe last ended such a silence.
 	heardAt Time
 	silent  bool
 	// retryAt is when to repeat an unanswered Prepare or Begin, or to ask about unacknowledged entries. tries counts
@@ -117,7 +123,7 @@ type peer struct {
 	releaseAt Time
 }
 
-// reach is an entry id with its byte offset in the window. The window may have dropped that entry since.
+// The type reach is an entry id with its byte offset in the window. The window may have dropped that entry since.
 type reach struct {
 	id  EntryID
 	end uint64
@@ -201,7 +207,7 @@ func (w *Writer) ask(now Time, p *peer, out *Output) {
 	w.send(p, Probe{}, out)
 }
 
-// heard lets a silent p take part again, because it has answered a Probe.
+// heard lets the silent peer p take part again, because p has answered a Probe.
 func (w *Writer) heard(now Time, p *peer) {
 	if p.silent {
 		p.silent, p.heardAt, p.heartbeatAt, w.dirty = false, now, 0, true
@@ -209,7 +215,7 @@ func (w *Writer) heard(now Time, p *peer) {
 	}
 }
 
-// hopes reports whether a claim or a rise still expects p's promise to arrive.
+// The method hopes reports whether a claim or a rise still expects p's promise to arrive.
 func (w *Writer) hopes(now Time, p *peer) bool {
 	return now < w.giveUpAt(max(w.round.asked, p.owing.heardAt))
 }
@@ -228,8 +234,8 @@ func (w *Writer) releasable(p *peer) bool {
 	return w.phase == Releasing && len(w.queue.waiting) == 0 && !p.released
 }
 
-// await records entry id, which ends at offset end, as the next point that p is expected to make durable. An earlier
-// point that is not durable yet stays in place.
+// await records entry id, which ends at the given offset, as the next point that p is expected to make durable. An
+// earlier point that is not durable yet stays in place.
 func (p *peer) await(id EntryID, end uint64) {
 	if p.sent.id <= p.flush {
 		p.sent = reach{id, end}
@@ -264,7 +270,7 @@ func (w *Writer) sendEntries(now Time, p *peer, out *Output) {
 	}
 }
 
-// batch returns the entries to send from next on. Replicas that need the same entries get the
+// batch returns the entries to send, beginning with the entry id next. Replicas that need the same entries get the
 // same slice.
 func (w *Writer) batch(next EntryID) []Entry {
 	if len(w.shared) == 0 || w.shared[0].ID != next {
@@ -337,9 +343,9 @@ func (w *Writer) heartbeatAfter(now Time) Time {
 	return now + beat - (now+offset)%beat
 }
 
-// postponeHeartbeat saves a busy writer its heartbeats: the next one is due one beat after the last message that p
-// has answered. Merely sending entries postpones nothing, because the answer to entries waits for p's disk, whereas a
-// heartbeat is answered at once.
+// postponeHeartbeat lets a busy writer do without heartbeats: the next heartbeat is due one beat after the last
+// message that p has answered. Merely sending entries postpones nothing, because the answer to entries waits for p's
+// disk, whereas a heartbeat is answered at once.
 func (w *Writer) postponeHeartbeat(p *peer) {
 	if p.heartbeatAt != 0 { // 0 asks for a heartbeat now, as after Renew
 		p.heartbeatAt = max(p.heartbeatAt, p.leaseFrom+w.beat())

@@ -2,8 +2,8 @@ package replication
 
 import "time"
 
-// A proposal is one group of entries that the writer's owner wants appended. This file has all its steps, except for
-// the messages to and from the replicas (peer.go):
+// A proposal is one group of entries that the writer's owner wants to append. This file has all the steps of a
+// proposal, except for the messages to and from the replicas (peer.go):
 //
 //  1. propose puts the group at the end of the window, or refuses it at once
 //  2. sendEntries sends it to each replica
@@ -120,8 +120,8 @@ func (w *Writer) advance(now Time, out *Output) {
 	w.forget(w.cfg.Limits.Keep)
 }
 
-// forget drops committed entries that every replica has. For replicas that are behind
-// it keeps at most the newest keep bytes.
+// forget drops committed entries that every replica has. For replicas that are behind it keeps the newest entries, up
+// to as many bytes as the parameter keep says.
 func (w *Writer) forget(keep int) {
 	to := w.commit
 	for i := range w.peers {
@@ -145,7 +145,7 @@ func (q *queue) push(p proposal) {
 	q.due = min(q.due, p.deadline)
 }
 
-// commit answers Applied to the proposals up to entry commit.
+// commit answers the proposals that end at or below the given entry with the outcome Applied.
 func (q *queue) commit(commit EntryID, out *Output) {
 	n := 0
 	for n < len(q.waiting) && q.waiting[n].last <= commit {
@@ -161,8 +161,8 @@ func (q *queue) commit(commit EntryID, out *Output) {
 	}
 }
 
-// expire answers Unknown to the proposals whose deadline has passed. Their entries stay in the log and may still be
-// committed. Each timeout starts again at movedAt, which is when entries last moved on a slow link.
+// expire answers the proposals whose deadline has passed with the outcome Unknown. Their entries stay in the log and
+// may still be committed. Each timeout starts again at movedAt, which is when entries last moved on a slow link.
 func (q *queue) expire(now, movedAt Time, out *Output) {
 	q.due = Never
 	for i := range q.waiting {

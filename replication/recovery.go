@@ -112,7 +112,8 @@ func isBetter(a, b *Promise) bool {
 	return a.Tail.ID > b.Tail.ID
 }
 
-// fetchNearby is fetchRest for a new piece. It prefers the replica on this node, which needs no link.
+// fetchNearby is like fetchRest, but for a new piece of the tail. It prefers the replica on this node, which needs no
+// link.
 func (w *Writer) fetchNearby(now Time, out *Output) {
 	own := slices.IndexFunc(w.peers, func(p peer) bool { return p.node == w.cfg.Self })
 	if own >= 0 && w.holdsRest(&w.peers[own]) {
@@ -185,8 +186,8 @@ func (w *Writer) recovered(now Time, p *peer, m Fetched, out *Output) {
 	w.begin(now)
 }
 
-// denied asks the next replica, because p could not give the entries. When all have been asked,
-// it waits until askAt.
+// denied asks the next replica, because p could not give the entries. When all replicas have been asked, it waits
+// until askAt.
 func (w *Writer) denied(now Time, p *peer, out *Output) {
 	if p != &w.peers[w.round.tail.source%len(w.peers)] {
 		return // another replica has been asked since

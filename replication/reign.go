@@ -104,7 +104,7 @@ func (list Reigns) split() (r Reign, older Reigns, ok bool) {
 	return r, Reigns(outer.rest), true
 }
 
-// with returns the list with r as its newest reign, and without the oldest ones that no longer fit.
+// The method with returns the list with r as its newest reign, and without the oldest ones that no longer fit.
 func (list Reigns) with(r Reign) Reigns {
 	var sharesSession uint64
 	if r.SharesSession {

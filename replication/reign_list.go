@@ -35,7 +35,7 @@ type ReignReport struct {
 	LogTerm Term // History.LastTerm of the replica's log
 	// Silence is how long ago the newest reign's writer has last renewed its lease here; 0 if that is not known.
 	Silence time.Duration
-	// Leased says that a client's lease runs here. In a Promise, that is a lease which the claim has taken over.
+	// Leased says that a client's lease runs here. In a Promise, that is a lease which the new claim has taken over.
 	Leased bool
 }
 
@@ -108,7 +108,7 @@ func (e evidence) end(r Reign, wall int64) Reign {
 	return r
 }
 
-// ReignsOf returns the reigns, newest first, that the reports of a majority show at the time of day wall. Only the
+// ReignsOf returns the reigns, newest first, that the reports of a majority show at the given time of day. Only the
 // newest reign can be without an ending.
 func ReignsOf(reports []ReignReport, wall int64) []Reign {
 	if len(reports) == 0 {
@@ -125,7 +125,7 @@ func ReignsOf(reports []ReignReport, wall int64) []Reign {
 	return list
 }
 
-// SetWall tells the writer the time of day, in microseconds since 1970. It only dates reigns.
+// SetWall tells the writer the time of day, in microseconds since 1970. The writer uses that time only to date reigns.
 func (w *Writer) SetWall(wall int64) { w.wall = wall }
 
 // nextReigns returns the list for the Begin of the term that the writer opens.
@@ -165,8 +165,8 @@ func (w *Writer) continued(r Reign) Reign {
 	return r
 }
 
-// evidenceOn sums up what the promises say about the end of r. If this claim has fenced r's writer, it supplies the
-// time.
+// evidenceOn sums up what the promises say about the end of r. If this claim has fenced r's writer, this claim
+// supplies the time at which r ended.
 func (w *Writer) evidenceOn(now Time, r Reign) evidence {
 	reports := make([]ReignReport, 0, 8)
 	for i := range w.peers {

@@ -69,7 +69,7 @@ type Replica struct {
 	pace        Pace
 }
 
-// pending is a write on its way to the disk.
+// A value of type pending is a write on its way to the disk.
 type pending struct {
 	seq   uint64
 	flush EntryID  // the end of the log when this write is durable
@@ -142,8 +142,8 @@ func RestoreReplica(self NodeID, stream StreamID, l Loaded, now Time) *Replica {
 	return r
 }
 
-// endOfLog is the end of a stored log: its last entry, or the high end of a gap that has no
-// entry after it, or the base.
+// endOfLog is the end of a stored log: its last entry, or the high end of a gap that has no entry after it, or the
+// log's base.
 func endOfLog(l Loaded) (Position, int64) {
 	end, at := l.State.Base, l.State.BaseAt
 	if n := len(l.State.Gaps); n > 0 && l.State.Gaps[n-1].Hi > end.ID {

@@ -32,9 +32,10 @@ func (w *Writer) riseLater(now Time) {
 	w.round.step, w.round.at = stepBackOff, now.Add(delay+w.jitter(delay))
 }
 
-// rise begins the round, unless a Quiet writer has to wait for its owner's next request. A new term brings a new
-// lease, and only the owner may ask for a lease: otherwise each failed claim of a standby would keep a hung leader in
-// place (testdata/lease/quiet_rise). Besides, just after a renewal the lease has the most time left for the rise.
+// rise begins the round in which the writer takes a greater term, unless a Quiet writer has to wait for its owner's
+// next request. A new term brings a new lease, and only the owner may ask for a lease: otherwise each failed claim of
+// a standby would keep a hung leader in place (testdata/lease/quiet_rise). Besides, just after a renewal the lease has
+// the most time left for the rise.
 //
 // A writer that has given its lease back never rises: it would outbid its successor (testdata/lease/rise_after_release).
 func (w *Writer) rise(now Time, out *Output) {

@@ -36,8 +36,8 @@ func (r *Replica) donors() []NodeID {
 	return donors
 }
 
-// ReadFromCopy returns the Read that serves m from a copy that is set aside. The copy must hold entry m.To, and is
-// stored under key.
+// ReadFromCopy returns the Read that serves m from a copy that is set aside. The copy must hold entry m.To, and the
+// parameter key is the id under which it is stored.
 func ReadFromCopy(now Time, key StreamID, state State, m Fetch) Read {
 	from := max(m.From, state.First)
 	for _, g := range state.Gaps {
@@ -59,8 +59,8 @@ func AnswerFromCopy(env Envelope, read ReadDone) Envelope {
 	return Envelope{Stream: env.Stream, From: env.To, To: env.From, Msg: a}
 }
 
-// proven returns the part of m that can be trusted although its sender is not a member. Entries are kept only if the
-// chain above their gap can check them, and a reported trim is removed.
+// The method proven returns the part of m that can be trusted although its sender is not a member. Entries are kept
+// only if the chain above their gap can check them, and a reported trim is removed.
 func (r *Replica) proven(m Fetched) Fetched {
 	i := r.gapOf(m.To)
 	if m.Answer != Have || i >= 0 && r.state.Gaps[i].HiChain == 0 && r.backfill.above.none {

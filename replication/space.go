@@ -23,7 +23,7 @@ type Space struct {
 
 func (Space) input() {}
 
-// askFullAfter is the shortest time between two questions to a full replica whether it has room again. A refused
+// askFullAfter is the shortest time between two messages that ask a full replica whether it has room again. A refused
 // proposal makes the writer ask, since the replica's own report of free space may have been lost.
 const askFullAfter = 100 * time.Millisecond
 
@@ -78,7 +78,7 @@ func (w *Writer) needsOwnDisk() bool {
 	return !w.majority(func(p *peer) bool { return !p.full && p.node != w.cfg.Self })
 }
 
-// full counts the replicas whose disks are nearly full.
+// The method full counts the replicas whose disks are nearly full.
 func (w *Writer) full() int {
 	n := 0
 	for i := range w.peers {

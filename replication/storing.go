@@ -17,7 +17,8 @@ const (
 	futileRounds = 4
 )
 
-// owing is what a round has learned by probing a replica whose Promise, or whose answer to Begin, is outstanding.
+// The type owing holds what a round has learned by probing a replica whose Promise, or whose answer to Begin, is
+// outstanding.
 type owing struct {
 	probed      bool
 	heardAt     Time // when the replica last answered a Probe
@@ -75,9 +76,9 @@ func (w *Writer) isStoring(now Time) bool {
 		now < max(w.round.asked, w.startAt).Add(storeTimeout) && w.majority(helps)
 }
 
-// worked records that a round has completed a step, or that a majority is storing one, although the writer has no
-// result yet. The owner's timeouts start again. Otherwise a timeout that is shorter than a whole round would end
-// every claim, and claims with equal timeouts would collide, start again together, and collide again.
+// worked records that a round has completed a step, or that a majority is storing the writes of a step, although the
+// writer has no result yet. The owner's timeouts start again. Otherwise a timeout that is shorter than a whole round
+// would end every claim, and claims with equal timeouts would collide, start again together, and collide again.
 func (w *Writer) worked(now Time) {
 	switch {
 	case w.round.prepares > futileRounds:

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// trimming drops a committed prefix. A request may go beyond what this replica knows to be
-// committed; the replica then follows it step by step.
+// The type trimming holds the state of a replica that drops a committed prefix of its log. A request may go beyond
+// what this replica knows to be committed; the replica then carries out the request step by step.
 type trimming struct {
 	wanted  EntryID    // entries below it are to be dropped; 0 at first
 	early   EntryID    // a request that may have overtaken a delayed commit; 0 if there is none
@@ -136,8 +136,8 @@ func (r *Replica) trimAt(k mark, out *Output) {
 // firstBasePause is short, because the first question usually finds the other members still busy with the same trim.
 const firstBasePause = 5 * time.Millisecond
 
-// baseDue is when askForBase has to repeat its question. After the first few it needs no timer, since the writer and
-// the readers that wait for the trim repeat their requests.
+// baseDue is when askForBase has to repeat its question. After the first few questions, askForBase needs no timer,
+// since the writer and the readers that wait for the trim repeat their requests.
 func (t *trimming) baseDue() Time {
 	if t.askPause == 0 || t.askPause == backfillPause {
 		return Never
@@ -166,7 +166,7 @@ func (r *Replica) trimToBase(base mark, out *Output) {
 	}
 }
 
-// splitsGap reports whether a trim to first would leave a part of a gap.
+// splitsGap reports whether a trim to the given first entry would remove only a part of a gap.
 func (r *Replica) splitsGap(first EntryID) bool {
 	return slices.ContainsFunc(r.state.Gaps, func(g Gap) bool { return g.Lo < first && first <= g.Hi })
 }
@@ -178,5 +178,5 @@ func (r *Replica) setFirst(k mark) {
 	r.state.Alone = r.state.Alone.Trimmed(k.ID)
 }
 
-// trimTo has the writer's next Appends ask for a trim, as far as the entries are committed.
+// trimTo makes the writer's next Appends ask for a trim, as far as the entries are committed.
 func (w *Writer) trimTo(first EntryID) { w.first = max(w.first, min(first, w.commit+1)) }

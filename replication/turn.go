@@ -12,7 +12,8 @@ const (
 	// limit, a claim that can send but not receive would stay first in line for ever, and never take its turn
 	// (testdata/turns/deaf).
 	ticketShown = 500 * time.Millisecond
-	// standbyPause is how often a sleeping claim probes. That keeps its place, and makes up for lost calls.
+	// standbyPause is how often a sleeping claim probes. That keeps its place, and makes up for lost messages with
+	// which the replicas call the claim.
 	standbyPause = time.Second
 	// A ClaimNoWait claim yields at most yieldsMax times. The pause doubles from yieldPause, and all pauses together
 	// outlast absentAfter.
@@ -41,8 +42,8 @@ func (w *Writer) nextProbe(now Time) Message {
 	return Probe{Ticket: w.turn.ticket, Name: w.cfg.Holder.String()}
 }
 
-// yields reports whether a replica with status s is free, but it is another claim's turn. A claim that may pass a running
-// lease or hold-off does not yield, since the waiting claims cannot use the stream anyway.
+// The method yields reports whether a replica with status s is free, but it is another claim's turn. A claim that may
+// pass a running lease or hold-off does not yield, since the waiting claims cannot use the stream anyway.
 func (w *Writer) yields(s *Status) bool {
 	return s != nil && !w.reserved(s) && s.Line.Next.before(w.turn.ticket) &&
 		w.cfg.Mode != ClaimForce && w.turn.yields < yieldsMax && !w.holdsAny()
@@ -59,7 +60,8 @@ func (w *Writer) holdsAny() bool {
 }
 
 // waitInLine makes a ClaimWait claim wait. It stays at stepProbing, so that a replica can call it at any moment. The
-// shortest lease that holds it back ends after remaining, which is 0 if the claim only yields.
+// shortest lease that holds it back ends after the duration in the parameter remaining. That duration is 0 if the
+// claim only yields to another waiting claim.
 func (w *Writer) waitInLine(now Time, remaining time.Duration) {
 	if w.turn.ticket.IsZero() {
 		w.turn.ticket = Ticket{Number: w.lastTicket() + 1, Nonce: w.cfg.Claim.Nonce}
@@ -122,9 +124,9 @@ func (w *Writer) yieldBriefly(now Time) {
 //
 // A claim with force never ends its hold-off: see Statuses.FencedLease.
 //
-// With release, the claim gives back the lease that its last Begin has asked for, even if it is trying another term by
-// now (testdata/turns/leave_in_move). A majority had promised the term of that Begin, so all earlier leases have ended,
-// except those of its program's earlier attempts (I8).
+// If the parameter release is true, the claim gives back the lease that its last Begin has asked for, even if it is
+// trying another term by now (testdata/turns/leave_in_move). A majority had promised the term of that Begin, so all
+// earlier leases have ended, except those of its program's earlier attempts (I8).
 func (w *Writer) withdraw(release bool, out *Output) {
 	unknown := w.turn.ticket.IsZero() && w.term == 0 // no replica knows of this claim yet
 	if w.phase != Claiming || unknown {

@@ -16,8 +16,8 @@ const SystemStream StreamID = 1
 // another identity. 0 means no node.
 type NodeID uint64
 
-// Term is the number of a claim. At most one writer ever has it, since a replica promises a
-// term only once, to one claim. 0 is before the first claim.
+// Term is the number of a claim. At most one writer ever has a given term, since a replica promises a term only once,
+// to one claim. The term is 0 before the first claim.
 type Term uint64
 
 // EntryID numbers the entries of a stream, from 1 and without holes. 0 is before the first
@@ -52,7 +52,7 @@ type ClaimID struct {
 // IsZero reports whether c names no claim.
 func (c ClaimID) IsZero() bool { return c == ClaimID{} }
 
-// before puts claims in an order that is random, but the same on every node.
+// The method before reports whether c precedes another claim, in an order that is random, but the same on every node.
 func (c ClaimID) before(other ClaimID) bool {
 	return c.Nonce < other.Nonce || c.Nonce == other.Nonce && c.Node < other.Node
 }

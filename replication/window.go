@@ -2,9 +2,9 @@ package replication
 
 import "slices"
 
-// window is the part of a writer's log that is in memory: the entries after base. The base is committed, so a replica
-// whose log ends below it can jump there. There is one exception: while a claim reads the tail, base is the highest
-// entry that is still to be read.
+// window is the part of a writer's log that is in memory: the entries after base. The base is a committed entry, so a
+// replica whose log ends below it can jump there. There is one exception: while a claim reads the tail, base is the
+// highest entry that is still to be read.
 type window struct {
 	base    Position
 	baseAt  int64
@@ -12,8 +12,8 @@ type window struct {
 	items   []windowItem // entries base.ID+1.., dense
 }
 
-// windowItem is an entry and the size of all entries up to its end, in bytes. So the size of a
-// range is one subtraction.
+// windowItem is an entry together with the total size of all entries up to and including that entry, in bytes. So the
+// size of a range is one subtraction.
 type windowItem struct {
 	entry Entry
 	end   uint64
@@ -63,7 +63,7 @@ func (w *window) offset(id EntryID) uint64 {
 // bytes is the size of the entries after id.
 func (w *window) bytes(id EntryID) int { return int(w.offset(w.tail()) - w.offset(id)) }
 
-// between is the size of the entries after from, up to and including to.
+// The method between returns the size of the entries from+1..to.
 func (w *window) between(from, to EntryID) int {
 	if to <= from {
 		return 0
@@ -71,8 +71,8 @@ func (w *window) between(from, to EntryID) int {
 	return int(w.offset(to) - w.offset(from))
 }
 
-// batch copies the entries from next on: whole groups, at least one, and then as many as fit
-// into maxBytes.
+// batch copies entries, beginning with the entry id next. It copies only whole groups: at least one group, and then as
+// many more as fit into maxBytes.
 func (w *window) batch(next EntryID, maxBytes int) []Entry {
 	i := int(next - w.base.ID - 1)
 	end, size := i, 0
@@ -111,8 +111,9 @@ func (w *window) forget(id EntryID) {
 	w.items = dropFirst(w.items, n)
 }
 
-// dropFirst removes the first n items of a queue. It moves the others to the front if they are fewer, so that a
-// stream with one append in flight uses the same memory each time. It frees memory that is mostly unused.
+// dropFirst removes the first n items of a queue. If fewer items remain than were removed, it moves the remaining
+// items to the front, so that a stream with one append in flight uses the same memory each time. It frees memory that
+// is mostly unused.
 func dropFirst[T any](queue []T, n int) []T {
 	switch rest := queue[n:]; {
 	case cap(queue) > 8*len(rest)+1024:

@@ -22,8 +22,8 @@ const (
 	Claiming Phase = iota
 	Serving        // the claim is complete, and the writer takes appends
 	Fenced         // another claim has a greater term at a majority, or succeeds this one; final
-	// Failed is final. A ClaimNoWait claim has found the stream held or no majority, or the attempt is stale, or
-	// round trips take longer than the lease.
+	// Failed is a final phase, which has four possible causes. A ClaimNoWait claim has found the stream held, or it
+	// has found no majority. Or the claim's attempt is stale, or round trips take longer than the lease.
 	Failed
 	Releasing // it takes no more appends and gives its lease back
 	Closed    // released, or closed by its owner; final
@@ -101,8 +101,8 @@ type Writer struct {
 	pace  Pace
 	// peers has one element for each of cfg.Config.Nodes(), in that order.
 	peers []peer
-	// newer is the newest configuration that Configure has brought. If its number is above that of cfg.Config, the next
-	// round adopts it. So the members never change within a term.
+	// The field newer is the newest configuration that Configure has brought. If its number is above that of
+	// cfg.Config, the next round adopts it. So the members never change within a term.
 	newer Configuration
 
 	// term is the term that the writer last asked for. Another claim may have won it, so the writer sends Begin and
@@ -111,10 +111,11 @@ type Writer struct {
 	// Invariant: neither falls, and wonTerm <= term.
 	term    Term
 	wonTerm Term
-	// history is that of the writer's log. Its last segment is that of wonTerm, and new entries belong to that segment,
-	// even while the writer asks for a higher term (I2).
+	// history is the history of the writer's log. Its last segment belongs to wonTerm, and new entries belong to that
+	// segment, even while the writer asks for a higher term (I2).
 	history History
-	// reigns is the list of reigns that belongs to history. wall is the time of day that SetWall last gave.
+	// The field reigns is the list of reigns that belongs to the history. The field wall is the time of day that
+	// SetWall last gave.
 	reigns Reigns
 	wall   int64
 	// window holds the end of the log.
@@ -122,8 +123,8 @@ type Writer struct {
 	// Invariant: while the term is opened or the writer serves, window.base.ID <= commit <= window.tail(). So every
 	// uncommitted entry is in memory, and a replica jumps only over committed ones (I3).
 	window window
-	// start is the first entry of wonTerm, and startAt is when that term was opened. Acknowledgements do not raise
-	// commit until a majority holds all entries below start (I5).
+	// The field start is the first entry of wonTerm, and startAt is when that term was opened. Acknowledgements do not
+	// raise commit until a majority holds all entries below start (I5).
 	start   EntryID
 	startAt Time
 	// commit is the highest entry that is known to be committed, from promises or from acknowledgements.
@@ -132,12 +133,13 @@ type Writer struct {
 	commit EntryID
 	// base is the highest base that a promise has shown. Begin passes it on, since history may not cover it.
 	base mark
-	// first is the lowest entry kept, as far as the writer has heard of trims. Each Append passes it on.
+	// The field first is the lowest entry kept, as far as the writer has heard of trims. Each Append passes it on.
 	//
 	// Invariant: first > base.ID, and all entries below first are committed (I5).
 	first EntryID
 
-	// committedAt is when commit last rose, the claim began to serve, or a proposal last found none in flight.
+	// committedAt is when commit last rose, the claim began to serve, or a proposal last found no other proposal in
+	// flight.
 	committedAt Time
 	// movedAt is when entries last moved without a commit: see underway.go.
 	movedAt Time
@@ -170,13 +172,13 @@ type Writer struct {
 	//
 	// Invariant: maxSent never falls. So a proposal above it is in no log, and may be answered NotApplied (I9).
 	maxSent EntryID
-	// expired is a term up to which all leases have ended: no writer relies on them any more. Each Prepare is preceded
-	// by a Release of that term.
+	// The field expired is a term up to which all leases have ended: no writer relies on them any more. Each Prepare
+	// is preceded by a Release of that term.
 	expired Term
 	// refusal says why the claim does not succeed, or which claim has fenced the writer. A successful round clears it.
 	refusal Refused
-	// shared holds the entries that were last sent in this Tick. Replicas that need the same entries get this slice, so
-	// it is never changed in place.
+	// The field shared holds the entries that were last sent in this Tick. Replicas that need the same entries get
+	// this slice, so it is never changed in place.
 	shared []Entry
 	// dirty says that the next Tick may have something to send, and makes that Tick due at once.
 	dirty bool
@@ -409,7 +411,7 @@ func (w *Writer) receive(now Time, env Envelope, out *Output) {
 	}
 }
 
-// majority reports whether the replicas for which is returns true can decide for the stream.
+// majority reports whether the replicas that satisfy the predicate can decide for the stream.
 func (w *Writer) majority(is func(*peer) bool) bool {
 	return w.cfg.Config.Majority(func(n NodeID) bool { return is(w.peer(n)) })
 }
@@ -471,7 +473,8 @@ func (w *Writer) beginClose(now Time, in Close, out *Output) {
 	}
 }
 
-// released counts the replicas that have ended the lease, or that answer its Release with a later term.
+// released handles a replica's answer to a Release. It counts the replicas that have ended the lease, or that have
+// answered with a later term.
 func (w *Writer) released(p *peer, m Released, out *Output) {
 	if w.phase != Releasing || m.Term != w.term {
 		return

@@ -119,7 +119,7 @@ func (w *Writer) compress(raw []byte) {
 	if w.skip > 0 {
 		w.skip--
 	} else if len(raw) >= compressFrom {
-		if w.compressor == nil { // with these options it cannot fail
+		if w.compressor == nil { // with these options, creating the compressor cannot fail
 			w.compressor, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 				zstd.WithEncoderCRC(false), zstd.WithWindowSize(FrameBytes))
 		}

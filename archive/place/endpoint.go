@@ -57,7 +57,7 @@ func findEndpoint(ctx context.Context, flag string) (e endpoint, err error) {
 	u, err := url.Parse(address)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return e, fmt.Errorf("s3:// needs --endpoint or AWS_ENDPOINT_URL with a URL such as https://s3.example.com, "+
-			"and not %q", address[strings.LastIndex(address, "@")+1:]) // without a password
+			"and not %q", address[strings.LastIndex(address, "@")+1:]) // the message must not show a password
 	}
 	if u.Scheme != "https" || !amazonPublicHost.MatchString(u.Host) {
 		e.url = &url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimRight(u.Path, "/")}
@@ -141,7 +141,7 @@ func (e endpoint) client(bucket string) *s3.Client {
 			o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
 		}
 		if c, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
-			c = c.WithTransportOptions(func(t *http.Transport) { t.MaxIdleConnsPerHost = t.MaxIdleConns }) // scans read ahead
+			c = c.WithTransportOptions(func(t *http.Transport) { t.MaxIdleConnsPerHost = t.MaxIdleConns }) // scans that read ahead need many connections
 			// A read timeout suits the sources of credentials, but would end long uploads.
 			o.HTTPClient = c.WithReadTimeout(0)
 		}

@@ -211,7 +211,7 @@ func (l *lease) release(ctx context.Context) {
 		}
 		err := l.bucket.remove(ctx, lockName)
 		if err != nil && !transient(err) {
-			err = l.replace(ctx, -leaseLasts, l.confirm) // expired even for a clock that is behind
+			err = l.replace(ctx, -leaseLasts, l.confirm) // the lease then counts as expired even by a clock that is behind
 		}
 		return err
 	})

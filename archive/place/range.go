@@ -79,7 +79,7 @@ func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int
 // there is no upper limit.
 type nameRange struct {
 	folder, after, before string
-	enough                int // a listing may end after so many; 0 is no limit
+	enough                int // a listing may end after this many names; 0 is no limit
 }
 
 // isFilledBy reports whether files, which are sorted, complete the range, so that the listing can stop.

@@ -47,7 +47,7 @@ func (g stallGuard) Do(req *http.Request) (*http.Response, error) {
 	alive()
 	received := func() {
 		alive()
-		if response.StatusCode < http.StatusMultipleChoices { // the text of an error is no progress
+		if response.StatusCode < http.StatusMultipleChoices { // receiving the text of an error does not count as progress
 			progress.Report(ctx) // on a slow link, 64 frames that are read ahead together take minutes
 		}
 	}

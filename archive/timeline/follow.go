@@ -14,7 +14,7 @@ import (
 // from. There is at least one. A restore knows nothing about the history, and so passes timeline 0 and revision 0.
 func (t Tree) Ends(from ID, revision uint64) []ID {
 	own, children := t.Line(from), make(map[ID][]state.Timeline)
-	var orphans []ID // timelines whose parent's file is lost, so that they may descend from any timeline
+	var orphans []ID // timelines whose parent's file is lost; each may descend from any timeline
 	for _, id := range slices.Sorted(maps.Keys(t.timelines)) {
 		switch child := t.timelines[id]; {
 		case own.Has(id), child.Parent == from && child.Fork < revision: // the history has passed that fork

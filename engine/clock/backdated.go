@@ -54,7 +54,7 @@ func (c *Clock) noteBackdatedLocked() {
 	case j == nil && c.settled: // the node trusts its time, whether the clocks have returned or not
 		now := c.agreed.wall(c.Now())
 		for i, p := range c.backdated {
-			if p.Open && p.From < now { // before From, the clocks may be behind, and the period is needed later
+			if p.Open && p.From < now { // if the time is before p.From, the clocks may be behind, and the period is needed later
 				c.backdated[i] = Period{From: p.From, To: min(p.To, now)}
 			}
 		}

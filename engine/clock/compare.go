@@ -169,7 +169,7 @@ func median(clocks []origin) (middle origin, ok bool) {
 type verdict int
 
 const (
-	right    verdict = iota // or there is no evidence against it
+	right    verdict = iota // the clock is right, or nothing shows that it is wrong
 	wrong                   // the majority's time is used
 	disputed                // a peer disagrees, and no majority decides
 )

@@ -13,7 +13,7 @@ import (
 // window.from is earlier, a stream fits the cut only if it has not changed between the two times.
 type window struct {
 	from, until int64
-	cause       error // why from and until differ
+	cause       error // why the fields from and until differ
 }
 
 // widened allows for clocks that differ by skew.

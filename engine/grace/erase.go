@@ -86,8 +86,9 @@ type packed interface {
 	PackStart(replication.StreamID, replication.EntryID) replication.EntryID
 }
 
-// forget removes the runs of a stream that end at or below the parameter due. The parameter erased says how far the
-// entries were really erased. If that is less far, the rest of those runs is kept as one run.
+// forget removes a stream's runs of hidden entries, as far as their ids are lower than the parameter due. The
+// parameter erased says how far the entries were really erased. If some due entries were not erased, they are kept as
+// one run.
 func (k *Keeper) forget(id replication.StreamID, due, erased replication.EntryID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -50,9 +50,9 @@ const verifiedFor = time.Minute
 // verification is the state of one replica during one change.
 type verification struct {
 	change  replication.ConfigNumber
-	began   time.Duration // the uptime when it was made
+	began   time.Duration // the node's uptime when the verification was created
 	until   time.Duration // when it expires; 0 until the result is first used
-	damage  uint64        // damageFound when it was made
+	damage  uint64        // the result of damageFound when the verification was created
 	copied  bool          // see verifiedByCopying
 	read    bool
 	reading bool

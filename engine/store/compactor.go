@@ -23,7 +23,7 @@ type compactor struct {
 	cancel  context.CancelFunc
 	runs    sync.WaitGroup
 	rushing atomic.Bool
-	hurried chan struct{} // run receives from it during its backoff: see hurry
+	hurried chan struct{} // the method run receives from this channel during a backoff: see hurry
 	// withdraw cancels the compaction of the first span, and waits until it has left Pebble's queue.
 	withdraw atomic.Pointer[func()]
 

@@ -67,7 +67,7 @@ func (v *salvager) replaceIfDue() {
 }
 
 // replacedSince replaces the tables that are due, on behalf of a read that has failed. It reports whether the read is
-// worth another try. gone is the value of damagedFiles.gone from before the read.
+// worth another try. The parameter gone is the value of damagedFiles.gone from before the read.
 func (v *salvager) replacedSince(gone uint64) bool {
 	s := v.store
 	if s.config.ReadOnly || s.failure.first() != nil {
@@ -80,7 +80,7 @@ func (v *salvager) replacedSince(gone uint64) bool {
 }
 
 // findDamageAtCuts reads the packs that the writes will split, so that a damaged table in the way is replaced first.
-// erase cannot keep the lower part of a pack that it cannot read.
+// The method erase cannot keep the lower part of a pack that it cannot read.
 func (v *salvager) findDamageAtCuts(writes []replication.Write) {
 	for i := range writes {
 		w := &writes[i]
@@ -93,8 +93,8 @@ func (v *salvager) findDamageAtCuts(writes []replication.Write) {
 	}
 }
 
-// touch reads the packs of an entry and of the one before it, if the entry may be stored.
-// Pebble reports any damage to damagedFiles.
+// touch reads the packs that hold an entry and the entry before it, if the entry may be stored. Pebble reports any
+// damage to damagedFiles.
 func (v *salvager) touch(stream replication.StreamID, id replication.EntryID) {
 	if e, known := v.store.extents[stream]; known && id > e.high {
 		return

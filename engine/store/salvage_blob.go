@@ -6,8 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// replaceBlob writes the packs of a damaged blob file again, with a lostValue for each that cannot be read. All keys
-// are still there, so no log gets shorter. Pebble deletes the file once compactions have dropped the old keys.
+// replaceBlob writes the packs of a damaged blob file again, with a lostValue for each pack that cannot be read. All
+// keys are still there, so no log gets shorter. Pebble deletes the file once compactions have dropped the old keys.
 func (v *salvager) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
 	s := v.store
 	l, err := s.files.layoutOf(allEntries)

@@ -250,10 +250,10 @@ func (c *entryCopier) copy(r *tableReader) error {
 	return c.set(high, p.Part(low, high).Value)
 }
 
-// verified returns the entries of a pack, from low on, that belong to the log. An entry belongs to it if it is not
-// trimmed, and has the term that the state's history gives it, as far as the history goes back. That is enough,
-// because two entries with the same id and term are the same (I4). A replica that has lost its state never runs
-// again, so all its entries are kept.
+// verified returns the entries of a pack, from the entry id low on, that belong to the log. An entry belongs to it if
+// it is not trimmed, and has the term that the state's history gives it, as far as the history goes back. That is
+// enough, because two entries with the same id and term are the same (I4). A replica that has lost its state never
+// runs again, so all its entries are kept.
 func (l *copiedLog) verified(p *format.Pack, low replication.EntryID) (from, to replication.EntryID) {
 	if l.stateLost {
 		return low, p.Last
@@ -279,7 +279,7 @@ func (c *entryCopier) set(last replication.EntryID, value []byte) error {
 	return c.to.Set(format.AppendEntryKey(nil, c.log.stream, last), value)
 }
 
-// enterLog makes a stream the current one, and ends those before it.
+// enterLog makes a stream the current one, and finishes the logs of the streams before it.
 func (c *entryCopier) enterLog(stream replication.StreamID) (err error) {
 	if c.log != nil && c.log.stream == stream {
 		return nil
@@ -309,8 +309,8 @@ func newCopiedLog(s *Store, stream replication.StreamID) (*copiedLog, error) {
 	return l, nil
 }
 
-// endLogsBefore finishes the logs of the streams below next, including logs of which nothing was copied. If next is
-// nil, it finishes all logs.
+// endLogsBefore finishes the logs of the streams whose ids are lower than the parameter next, including logs of which
+// nothing was copied. If that parameter is nil, it finishes all logs.
 func (c *entryCopier) endLogsBefore(next *replication.StreamID) error {
 	for ; len(c.streams) > 0 && (next == nil || c.streams[0] < *next); c.streams = c.streams[1:] {
 		if c.log == nil || c.log.stream != c.streams[0] {

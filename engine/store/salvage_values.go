@@ -66,7 +66,7 @@ func (c *valueCopier) set(key, value []byte) error {
 	return c.to.Set(key, value)
 }
 
-// skip passes over a damaged range, from next up to the next readable key. It writes a substitute for each value in
+// skip passes over a damaged range, from c.next up to the next readable key. It writes a substitute for each value in
 // that range.
 func (c *valueCopier) skip() error {
 	space := c.next[0]

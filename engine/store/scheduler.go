@@ -22,7 +22,7 @@ type scheduler struct {
 	running int
 	held    bool          // see compactionRoom
 	pause   time.Duration // the length of the last pause
-	until   time.Time     // its end
+	until   time.Time     // when that pause ends
 	timer   *time.Timer   // calls grant
 }
 
@@ -53,7 +53,7 @@ func (s *scheduler) resume() {
 	s.grantInLocked(0)
 }
 
-// hold keeps compactions from starting while held is true.
+// hold keeps compactions from starting while the parameter held is true.
 func (s *scheduler) hold(held bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,7 +63,8 @@ func (s *scheduler) hold(held bool) {
 	s.held = held
 }
 
-// waive, if waived is true, suspends the hold and the pause until the next failure. Otherwise it restores them.
+// waive suspends the hold and the pause until the next failure, if its argument is true. If the argument is false,
+// waive puts both back in force.
 func (s *scheduler) waive(waived bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,12 +79,12 @@ func (s *scheduler) idle() bool {
 	return s.running == 0 && s.freeLocked()
 }
 
-// ifPebbleIsFirst calls cancel if the next compaction is an automatic one, which Pebble runs before all manual ones.
-// Only then is it safe to cancel a manual compaction, because Pebble (v2.1.7) remembers its next compaction, and
-// panics if that one was cancelled.
+// ifPebbleIsFirst calls the function cancel if the next compaction is an automatic one, which Pebble runs before all
+// manual ones. Only then is it safe to cancel a manual compaction, because Pebble (v2.1.7) remembers its next
+// compaction, and panics if that one was cancelled.
 //
-// While a compaction waits, Pebble picks a new one only when it is asked with granting held. So cancel must not
-// return before the manual compaction has left Pebble's queue.
+// While a compaction waits, Pebble picks a new one only when it is asked while the mutex granting is held. So the
+// function cancel must not return before the manual compaction has left Pebble's queue.
 func (s *scheduler) ifPebbleIsFirst(cancel func()) {
 	s.granting.Lock()
 	defer s.granting.Unlock()
@@ -118,7 +119,8 @@ func (s *scheduler) grant() {
 	}
 }
 
-// freeLocked reports whether another compaction may start. During a pause it arranges a grant at its end.
+// freeLocked reports whether another compaction may start. During a pause, it arranges for grant to be called when the
+// pause ends.
 func (s *scheduler) freeLocked() bool {
 	if left := time.Until(s.until); left > 0 && !s.waived.Load() {
 		s.grantInLocked(left)

@@ -19,11 +19,13 @@ import (
 // it without the trimmed ones once there is enough such garbage.
 type separation struct {
 	inTables atomic.Bool // see Config.valuesInTables
-	// A float64's bits; replaces maxGarbage while the disk is nearly full, else 0.
+	// lowGarbage holds the bits of a float64 that replaces maxGarbage while the disk is nearly full. At other times it
+	// is 0.
 	lowGarbage atomic.Uint64
 	purging    atomic.Bool // a purge is running, so any amount of garbage causes a rewrite
 	unlimited  atomic.Bool // compactions do not rewrite values, however scattered these are
-	// No blob file is rewritten before then; a time.Time, to be monotonic.
+	// No blob file is rewritten before restUntil. The value is a time.Time, so that comparisons use the monotonic
+	// clock.
 	restUntil atomic.Pointer[time.Time]
 	noGains   atomic.Int64                        // rewrites in a row that have freed nothing
 	rewriting atomic.Pointer[pebble.BlobFileInfo] // the input of the current rewrite; there is one at a time

@@ -19,7 +19,7 @@ func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
 	return s.SizeOf(stream, 0, format.LastEntryID)
 }
 
-// SizeOf is DiskUsage for the entries from..to.
+// SizeOf is like DiskUsage, but only for the entries from..to.
 func (s *Store) SizeOf(stream replication.StreamID, from, to replication.EntryID) (uint64, error) {
 	if err := s.enter(); err != nil {
 		return 0, err
@@ -51,8 +51,9 @@ func (s *Store) SizeOf(stream replication.StreamID, from, to replication.EntryID
 	return size + more + compressedSize(open.Body), err
 }
 
-// SeekSize returns the start of the longest suffix of from..to whose compressed size fits in bytes, or to if none
-// fits. The result depends only on the stream's own entries, and not on the files that hold them.
+// SeekSize returns the start of the longest suffix of from..to whose compressed size fits in bytes. If no suffix fits,
+// it returns the parameter to. The result depends only on the stream's own entries, and not on the files that hold
+// them.
 func (s *Store) SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
 	if err := s.enter(); err != nil {
 		return 0, err
@@ -77,8 +78,8 @@ func (s *Store) SeekSize(stream replication.StreamID, from, to replication.Entry
 	return min(max(beyond+1, from), to), nil
 }
 
-// withStretches calls use with the stretches of a stream. They are not complete if measuring them would have read
-// more than effort bytes.
+// withStretches calls the function use with the stretches of a stream. The stretches are incomplete if measuring them
+// would have read more bytes than the parameter effort allows.
 func (s *Store) withStretches(
 	stream replication.StreamID, effort int, use func(m *sizer, all []stretch, complete bool) error,
 ) error {

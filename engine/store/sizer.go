@@ -39,7 +39,7 @@ func (m *sizer) total(all []stretch) (uint64, error) {
 }
 
 // totalWithin is like total, but counts only the packs whose last entry is in from..to, and leaves out the entries
-// below from.
+// before that range.
 func (m *sizer) totalWithin(all []stretch, from, to replication.EntryID) (uint64, error) {
 	for len(all) > 0 && all[0].last < from {
 		all = all[1:]
@@ -82,8 +82,8 @@ func (m *sizer) bytesBefore(id replication.EntryID) (uint64, error) {
 	return 0, err
 }
 
-// fitUpTo adds up the sizes of the entries from to downwards. It returns the highest entry that does not fit into
-// limit, or 0 if all of them fit.
+// fitUpTo adds up the sizes of the entries downwards, starting at the entry given by the parameter to. It returns the
+// highest entry that does not fit into limit, or 0 if all of them fit.
 func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (beyond replication.EntryID, err error) {
 	var plain uint64
 	for _, st := range all {
@@ -92,7 +92,7 @@ func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (be
 	if plain <= limit { // no sample is needed
 		return 0, nil
 	}
-	to, left, err := m.fitEntries(to, limit) // its pack may have later entries
+	to, left, err := m.fitEntries(to, limit) // the pack of the highest wanted entry may also have later entries
 	if left == 0 || err != nil {
 		return to, err
 	}
@@ -107,8 +107,9 @@ func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (be
 	return beyond, err
 }
 
-// fit adds up stretches from the last one downwards, until they exceed left, which is the unused part of limit. It
-// returns the highest entry that does not fit. If all entries fit, it returns 0 and the bytes that are still left.
+// fit adds up stretches from the last one downwards, until they exceed the parameter left, which is the unused part of
+// the limit. It returns the highest entry that does not fit. If all entries fit, it returns 0 and the bytes that are
+// still left.
 func (m *sizer) fit(all []stretch, left, limit uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
 	for i := len(all) - 1; i >= 0 && beyond == 0 && err == nil; i-- {
 		st := &all[i]
@@ -140,8 +141,9 @@ func (m *sizer) fitParts(st *stretch, left, limit uint64) (beyond replication.En
 	return m.fit(parts, left, limit)
 }
 
-// fitPacks returns the highest entry of a stretch that does not fit into left. It adds up the packs
-// again, since some may have been lost with a damaged table: their bytes must not be charged to those above them.
+// fitPacks returns the highest entry of a stretch that does not fit into the bytes that are left. It adds up the packs
+// again, since some packs may have been lost with a damaged table. The bytes of a lost pack must not be charged to the
+// packs above it.
 func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, err error) {
 	var plain uint64 // from the current pack on
 	err = m.walk(st.first, st.last, func(_ replication.EntryID, v pebble.LazyValue) bool {
@@ -166,8 +168,9 @@ func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, 
 	return within, err
 }
 
-// fitEntries adds up the entries of one pack, from the entry to downwards. It returns the highest entry that does not
-// fit into left. If all of them fit, it returns the entry below the pack, and the bytes that are still left.
+// fitEntries adds up the entries of one pack, downwards from the entry given by the parameter to. It returns the
+// highest entry that does not fit into the bytes that are left. If all of them fit, it returns the entry below the
+// pack, and the bytes that are still left.
 func (m *sizer) fitEntries(to replication.EntryID, left uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
 	if !m.it.SeekGE(format.AppendEntryKey(nil, m.stream, to)) {
 		return to, left, m.it.Error()
@@ -266,7 +269,8 @@ func (c *compression) endBlock() {
 	c.block, c.weight = c.block[:0], 0
 }
 
-// walk visits the packs whose last entries are from..to, until visit returns false. It reads no blob file.
+// walk visits the packs whose last entries lie in from..to, until the function visit returns false. It reads no blob
+// file.
 func (m *sizer) walk(from, to replication.EntryID, visit func(last replication.EntryID, v pebble.LazyValue) bool) error {
 	for valid := m.it.SeekGE(format.AppendEntryKey(nil, m.stream, from)); valid; valid = m.it.Next() {
 		if _, last := format.SplitEntryKey(m.it.Key()); last > to || !visit(last, m.it.LazyValue()) {

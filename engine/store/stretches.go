@@ -25,7 +25,8 @@ func (st *stretch) add(last replication.EntryID, bytes uint64) {
 	st.last, st.plain, st.compressed = last, st.plain+bytes, 0
 }
 
-// extend adds a pack to the last stretch, or to a new one if that would get larger than both limit and a block.
+// extend adds a pack to the last stretch, or to a new one if the last stretch would become larger than both the
+// parameter limit and a block.
 func extend(all []stretch, last replication.EntryID, bytes, limit uint64) []stretch {
 	if n := len(all); n == 0 || all[n-1].plain+bytes > max(blockBytes, limit) {
 		all = append(all, stretch{first: last})
@@ -49,7 +50,7 @@ type sizes struct {
 }
 
 type streamSize struct {
-	// changed and trimmed record what has happened since the last call of sizes.lock.
+	// The fields changed and trimmed record what has happened since the last call of sizes.lock.
 	changed replication.EntryID // the lowest entry that was written or truncated
 	trimmed bool
 
@@ -101,8 +102,8 @@ func (s *sizes) lock(stream replication.StreamID) *streamSize {
 	return known
 }
 
-// update removes the stretches that were trimmed, and measures what was appended. complete is false if that would
-// read more than effort bytes.
+// update removes the stretches that were trimmed, and measures what was appended. The result complete is false if
+// measuring would read more bytes than the parameter effort allows.
 func (k *streamSize) update(m *sizer, effort int) (complete bool, err error) {
 	if err := k.trim(m); err != nil {
 		return false, err

@@ -118,7 +118,7 @@ func (r *tableReader) next() error {
 	return nil
 }
 
-// step moves to the next key, or to the first one at or above from if there is no iterator.
+// step moves to the next key, or to the first one at or above r.from if there is no iterator.
 func (r *tableReader) step() error {
 	r.key = sstable.InternalKey{}
 	if r.it != nil {
@@ -143,8 +143,8 @@ func (r *tableReader) enter(key sstable.InternalKey, value pebble.LazyValue) {
 	r.key, r.value, r.from = key, value, append(append(r.from[:0], key.UserKey...), 0)
 }
 
-// skipBlock records that the block at from is lost, and moves past it. If the index cannot be read, the whole rest of
-// the table counts as lost.
+// skipBlock records that the block at r.from is lost, and moves past it. If the index cannot be read, the whole rest
+// of the table counts as lost.
 func (r *tableReader) skipBlock() (err error) {
 	if r.it != nil {
 		r.it.Close() // its error is known
@@ -195,7 +195,7 @@ func blockEnds(table *sstable.Reader) (ends [][]byte, err error) {
 
 func (r *tableReader) close() {
 	if r.it != nil {
-		r.it.Close() // next has returned its error
+		r.it.Close() // the method next has already returned the iterator's error
 	}
 	if r.file != nil {
 		r.file.Close() // it was only read
@@ -205,7 +205,7 @@ func (r *tableReader) close() {
 
 func (r *tableReader) damaged() bool { return r.lostDeletions || len(r.lost) > 0 }
 
-// deletes reports whether a range deletion of the table hides a key of another one.
+// deletes reports whether a range deletion of the table hides a key of another table.
 func (r *tableReader) deletes(key sstable.InternalKey) bool {
 	i := sort.Search(len(r.deletions), func(i int) bool { return bytes.Compare(r.deletions[i].End, key.UserKey) > 0 })
 	return i < len(r.deletions) && r.deletions[i].seq > key.SeqNum() && contains(r.deletions[i].KeyRange, key.UserKey) && contains(r.span, key.UserKey)

@@ -60,7 +60,7 @@ func (f *tableFile) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// write passes the first n bytes of the buffer on.
+// write writes the first n bytes of the buffer to the underlying file.
 func (f *tableFile) write(n int) error {
 	if n == 0 {
 		return nil

@@ -31,7 +31,7 @@ type trims struct {
 type deadEntries struct {
 	stream   replication.StreamID
 	upTo     replication.EntryID
-	measured replication.EntryID // the entries up to measured take the disk space in bytes
+	measured replication.EntryID // the field bytes is the disk space of the entries up to this one
 	bytes    uint64
 	counted  uint64 // see countDying
 }
@@ -44,7 +44,7 @@ type count struct {
 	complete bool // all the packs were counted, so they need not be measured
 }
 
-// trimmed records that the deletion of the entries below first has been applied.
+// trimmed records that the deletion of the entries below the entry id first has been applied.
 func (t *trims) trimmed(stream replication.StreamID, first replication.EntryID, counted count) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -62,7 +62,7 @@ func (t *trims) found(stream replication.StreamID, first replication.EntryID) {
 }
 
 // replayed records that the journal's replay has ended. Its writes came before the first Load, so they do not disable
-// found.
+// the method found.
 func (t *trims) replayed() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -85,9 +85,8 @@ func (t *trims) trimmedLocked(stream replication.StreamID, first replication.Ent
 	t.setLocked(d)
 }
 
-// written records that entry id, and higher ones, are about to be written. They are not
-// dead if the stream was dropped and is hosted again. written waits while the stream is
-// being reclaimed.
+// written records that entry id, and higher ones, are about to be written. They are not dead if the stream was dropped
+// and is hosted again. The method waits while the stream is being reclaimed.
 func (t *trims) written(stream replication.StreamID, id replication.EntryID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,7 +122,7 @@ func (t *trims) list() []deadEntries {
 	return slices.SortedFunc(maps.Values(t.dead), func(a, b deadEntries) int { return cmp.Compare(a.stream, b.stream) })
 }
 
-// measure records the size of the entries up to dead.
+// measure records the size of the entries up to the entry id dead.
 func (t *trims) measure(stream replication.StreamID, dead replication.EntryID, bytes uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -180,8 +179,8 @@ func (t *trims) lookAgain() {
 	}
 }
 
-// begin returns the last dead entry of a stream. Writes to dead entries of the stream wait
-// until end.
+// begin returns the last dead entry of a stream. Writes to dead entries of the stream wait until the method end is
+// called.
 func (t *trims) begin(stream replication.StreamID) (dead replication.EntryID, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -202,9 +201,9 @@ func (t *trims) end() {
 // countEffort is about how many bytes countDying reads: enough for more than a block of keys.
 const countEffort = 256 << 10
 
-// countDying adds up the lengths of a stream's packs up to last, or of the first ones if there are many. It must be
-// called before they are deleted. Afterwards only reclaimer.measure can estimate their size, and it misses packs
-// whose keys all lie within one block.
+// countDying adds up the lengths of a stream's packs up to the entry id last. If there are many packs, it adds up only
+// the first ones. It must be called before the packs are deleted. Afterwards only reclaimer.measure can estimate their
+// size, and it misses packs whose keys all lie within one block.
 func (s *Store) countDying(stream replication.StreamID, last replication.EntryID) (c count) {
 	it, err := s.packsUpTo(stream, last)
 	if err != nil {

@@ -19,10 +19,10 @@ type Damage struct {
 	What        string
 }
 
-// Bookmark is the position of a Verifier, from which another can continue later.
+// Bookmark is the position of a Verifier, from which another Verifier can continue later.
 type Bookmark struct {
 	Next  replication.EntryID // the next entry to check
-	Chain replication.Chain   // of the entry before
+	Chain replication.Chain   // the chain of the entry before Next
 }
 
 // Verifier checks everything that is stored of one stream, committed or not. Each entry
@@ -62,7 +62,7 @@ func (s *Store) VerifiedStreams() ([]replication.StreamID, error) {
 	return slices.Compact(ids), nil
 }
 
-// Verify starts a check of a stream. It continues at from, unless that is zero or does not
+// Verify starts a check of a stream. The check resumes at the given bookmark, unless the bookmark is zero or does not
 // match the stored entries.
 func (s *Store) Verify(stream replication.StreamID, from Bookmark) (*Verifier, error) {
 	if err := s.enter(); err != nil {
@@ -283,8 +283,8 @@ func (v *Verifier) passGap(g replication.Gap) {
 	v.next, v.known, v.whole, v.other = g.Hi+1, g.HiChain != 0, false, 0
 }
 
-// passDamage reports a run of unreadable entries, which ends at the entry to at the latest, and continues after it.
-// done is true if no entry follows the run.
+// passDamage reports a run of unreadable entries, and continues after that run. The run ends no later than the entry
+// given by the parameter to. The result done is true if no entry follows the run.
 func (v *Verifier) passDamage(to replication.EntryID, damage *CorruptError) (done bool) {
 	last := max(v.next, min(to, v.tail))
 	behind := false
@@ -309,8 +309,8 @@ func (v *Verifier) passDamage(to replication.EntryID, damage *CorruptError) (don
 	return !behind && to == format.LastEntryID
 }
 
-// lowest returns the lowest entry, not below next, from which all stored entries up to
-// high can be read; ok is false if there is none.
+// lowest returns the lowest entry, not below v.next, from which all stored entries up to high can be read; ok is false
+// if there is none.
 func (v *Verifier) lowest(high replication.EntryID) (low replication.EntryID, ok bool) {
 	c, err := v.store.readCursor(v.stream, v.next, high)
 	if err != nil {
@@ -345,7 +345,8 @@ func (v *Verifier) finish() {
 		v.report(v.next, v.commit, "missing")
 		v.next = v.commit + 1
 	case v.stream != node.StreamOf(v.stream):
-		// A void copy's move may have stopped anywhere; the original is still there.
+		// The move of a void copy may have stopped in the middle of a group. That loses nothing, because the original
+		// copy still exists.
 	case v.known && v.whole && !v.prev.GroupEnd:
 		v.report(end, end, "it is the last entry, but its group is not complete")
 	}

@@ -48,9 +48,9 @@ func NewQueue(logger *slog.Logger) *Queue {
 	return &Queue{logger: logger, last: make(map[replication.StreamID]turn), overdue: make(map[replication.StreamID]turn)}
 }
 
-// Do runs change after the earlier changes of a stream, and returns its error. It returns nil as soon as the change
-// is overdue. If an overdue change fails, all later calls of Do and Await return that error, since the disk is then
-// not in the state that their callers assume.
+// Do runs the function change after the earlier changes of a stream, and returns that function's error. It returns nil
+// as soon as the change is overdue. If an overdue change fails, all later calls of Do and Await return that error,
+// since the disk is then not in the state that their callers assume.
 func (q *Queue) Do(id replication.StreamID, change func() error) error {
 	return q.DoAtLeast(id, change, func() bool { return true })
 }
@@ -86,7 +86,8 @@ func (q *Queue) DoAtLeast(id replication.StreamID, change func() error, inEffect
 	}
 }
 
-// Lock waits for the earlier changes of a stream, however long the disk takes, and holds back later ones until unlock.
+// Lock waits for the earlier changes of a stream, however long the disk takes, and holds back later ones until the
+// returned function is called.
 func (q *Queue) Lock(id replication.StreamID) (unlock func()) {
 	previous, own := q.enter(id)
 	previous.wait()
@@ -118,7 +119,7 @@ func (q *Queue) Await(ctx context.Context, ids ...replication.StreamID) error {
 	return q.failed()
 }
 
-// AwaitAll is Await for all streams.
+// AwaitAll is like Await, but for all streams.
 func (q *Queue) AwaitAll(ctx context.Context) error { return q.Await(ctx, q.Overdue()...) }
 
 // enter appends a turn to the queue of a stream. previous is nil if the queue was empty.
@@ -157,7 +158,7 @@ func (q *Queue) patience() time.Duration {
 	return patience
 }
 
-// markOverdue makes all unfinished changes of a stream overdue. There must be one.
+// markOverdue makes all unfinished changes of a stream overdue. The stream must have at least one such change.
 func (q *Queue) markOverdue(id replication.StreamID) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -141,7 +141,8 @@ func (x *explorer) deliver(w world, id uint32, into []action) []action {
 	return append(into, a)
 }
 
-// after applies a to w, which is a copy of from.
+// after applies action a to world w. The caller passes the previous world in the parameter from, and a copy of it in
+// w.
 func (x *explorer) after(from world, w *world, a action) *Failure {
 	if f := x.apply(w, a); f != nil {
 		return f
@@ -153,7 +154,7 @@ func (x *explorer) after(from world, w *world, a action) *Failure {
 	return nil
 }
 
-// apply performs a.
+// apply performs action a.
 func (x *explorer) apply(w *world, a action) *Failure {
 	d := &transition{explorer: x, w: w, lag: a.lag || x.free(lags)}
 	if a.lag {
@@ -211,7 +212,7 @@ type transition struct {
 	failure *Failure
 }
 
-// onNode gives node i the input in.
+// onNode passes an input to node i.
 func (d *transition) onNode(i int, in input) {
 	e := d.explorer.onNode(i, (*d.w)[i], in)
 	if d.failure = e.failure; d.failure != nil {
@@ -272,7 +273,7 @@ func (d *transition) killWriters() {
 // echo sends all answers that a node gives without changing its state. This does not restrict
 // what can happen after w, because the answers may be lost.
 func (d *transition) echo(from world) {
-	before := d.netAt // index into from, as i is the index into w
+	before := d.netAt // the index into the previous world, just as i is the index into w
 	for i := d.netAt; i < len(*d.w); i++ {
 		id := (*d.w)[i]
 		p := d.messages.get(id)
@@ -283,7 +284,7 @@ func (d *transition) echo(from world) {
 			before++
 		}
 		if (*d.w)[p.node] == from[p.node] && before < len(from) && from[before] == id {
-			continue // this was already done for the world from
+			continue // this was already done for the previous world
 		}
 		e := d.explorer.onNode(p.node, (*d.w)[p.node], input{inDeliver, id})
 		if e.failure != nil || e.next != (*d.w)[p.node] {
@@ -344,7 +345,7 @@ func (d *transition) forget(i int) {
 	*d.w = (*d.w)[:n]
 }
 
-// actionString describes a in w.
+// actionString describes action a, as it would happen in world w.
 func (x *explorer) actionString(w world, a action) string {
 	switch a.kind {
 	case actBegin:

@@ -259,8 +259,8 @@ func (x *explorer) successors(w world, i int) (begun, released bool) {
 	return begun, released
 }
 
-// learn records the entries that any machine takes for committed. The first time, a majority
-// must have exactly these on disk.
+// learn records the entries that any machine considers committed. When an entry is first recorded, a majority must
+// have exactly that entry on disk.
 func (x *explorer) learn(now world) *Failure {
 	r := x.records.get(now[x.recordAt])
 	high := r.acked
@@ -290,7 +290,7 @@ func (x *explorer) learn(now world) *Failure {
 	return nil
 }
 
-// majorityAt returns the entry that a majority of the disks has at id, or nil.
+// majorityAt returns the entry that a majority of the disks has at the given id, or nil if there is no such entry.
 func (x *explorer) majorityAt(now world, id replication.EntryID) *replication.Entry {
 	deciders := x.deciders(x.records.get(now[x.recordAt]))
 	for i := range x.members {

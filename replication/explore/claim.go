@@ -93,5 +93,5 @@ func (c *claim) ended() bool {
 	return false
 }
 
-// trusts reports whether the writer may serve reads under its lease now.
+// The method trusts reports whether the writer may serve reads under its lease now.
 func (c *claim) trusts() bool { return c.writer.ValidUntil() > c.now }

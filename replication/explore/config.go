@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// moves lists what can happen while the members change: the next configuration is decided, or a
-// node or a claim hears of the newest one.
+// The method moves lists what can happen while the members change: the next configuration is decided, or a node or a
+// claim hears of the newest one.
 func (x *explorer) moves(w world, into []action) []action {
 	r := x.records.get(w[x.recordAt])
 	if r.moves+1 < len(x.configs) && x.mayDecide(w, r) {

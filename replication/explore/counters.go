@@ -12,15 +12,15 @@ import (
 // step, explore renumbers the writes, with 0 for the synced ones. It also resets the number of the reads, which are
 // all done. This needs the names of the fields. If a Replica has any other counters, nothing is renumbered.
 
-// counters are all fields of a Replica that are plain numbers: of writes, of reads, of tickets, and the
-// nonces of claims. When all reads are done, only the number of the last one is still stored.
+// counters names all fields of a Replica that are plain numbers: the numbers of writes, reads and tickets, and the
+// nonces of claims. When all reads are done, only the number of the last read is still stored.
 var counters = []string{
 	"backfill.ref", "fetches.ref", "lastRef", "lastSeq",
 	"line.called.Nonce", "line.last", "line.places.claim.Nonce", "line.places.ticket.Nonce", "line.places.ticket.Number",
 	"marks.ref", "pending.seq", "promisedSeq", "state.Claim.Nonce", "synced", "trim.seq",
 }
 
-// countersKnown reports whether counters lists exactly the counters that a Replica has.
+// countersKnown reports whether the variable counters lists exactly the counters that a Replica has.
 func countersKnown() bool {
 	found := countersOf(reflect.TypeFor[replication.Replica](), "")
 	slices.Sort(found)

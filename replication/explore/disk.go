@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// image is what a disk holds of a replica. It is a value: after returns a new one.
+// image is what a disk holds of a replica. An image is never changed: the method after returns a new image.
 type image struct {
 	used    bool // whether anything was ever written
 	state   replication.State
@@ -55,8 +55,7 @@ func (m *image) entry(id replication.EntryID) *replication.Entry {
 	return nil
 }
 
-// end is the end of the log: its last entry, the high end of a gap, or the entry before its
-// first.
+// end is the end of the log: its last entry, the high end of a gap, or the entry before the log's first entry.
 func (m *image) end() replication.Position {
 	end := m.state.Base
 	if n := len(m.state.Gaps); n > 0 && m.state.Gaps[n-1].Hi > end.ID {
@@ -92,7 +91,7 @@ func (m *image) position(id replication.EntryID) (p replication.Position, at int
 	return replication.Position{}, 0, false
 }
 
-// read answers r.
+// read returns the answer to the read request r.
 func (m *image) read(r replication.Read) replication.ReadDone {
 	done := replication.ReadDone{Ref: r.Ref}
 	low, size := r.To+1, 0

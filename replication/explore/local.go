@@ -86,7 +86,7 @@ func (m *memo) other(in input, work func() *effect) *effect {
 	return e
 }
 
-// of returns the effect of in on the part that m belongs to.
+// of returns the effect of an input on the part that m belongs to.
 func (x *explorer) of(m *memo, in input, work func() *effect) *effect {
 	if in.kind == inDeliver {
 		return m.delivery(x.messages.get(in.arg).number, work)
@@ -94,7 +94,7 @@ func (x *explorer) of(m *memo, in input, work func() *effect) *effect {
 	return m.other(in, work)
 }
 
-// onNode returns the effect of in on node i in state id.
+// onNode returns the effect of an input on node i, whose state has the number id.
 func (x *explorer) onNode(i int, id uint32, in input) *effect {
 	before := x.nodes.get(id)
 	return x.of(&before.memo, in, func() (e *effect) {
@@ -140,7 +140,7 @@ func (x *explorer) stepNode(i int, n *node, in input) (sends []replication.Envel
 	return sends, f
 }
 
-// onClaim returns the effect of in on claim i in state id.
+// onClaim returns the effect of an input on claim i, whose state has the number id.
 func (x *explorer) onClaim(i int, id uint32, in input) *effect {
 	before := x.claims.get(id)
 	return x.of(&before.memo, in, func() (e *effect) {

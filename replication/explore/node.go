@@ -10,7 +10,7 @@ import (
 
 const stream replication.StreamID = 7
 
-// begins is the starting time of every clock. It is so late that time 0 counts as long ago.
+// The constant begins is the starting time of every clock. It is so late that time 0 counts as long ago.
 const begins = 10 * longAgo
 
 // soon is a delay so short that a machine with its own clock skips it. So a lease of some nanoseconds has ended by
@@ -36,7 +36,7 @@ func (x *explorer) newNode(i int) *node {
 // visible is the log as written, synced or not.
 func (n *node) visible() image { return n.durable.after(n.pending) }
 
-// waits reports whether a write waits for a sync.
+// waits reports whether the node has a write that is waiting for a sync.
 func (n *node) waits() bool {
 	return slices.ContainsFunc(n.pending, func(w replication.Write) bool { return !w.Lazy })
 }
@@ -61,7 +61,7 @@ func (n *node) sync(k int) []replication.Envelope {
 	return n.step(replication.Synced{Seq: seq})
 }
 
-// restart restarts the node after a crash that the first k pending writes survive.
+// restart restarts the node after a crash. The first k pending writes survive that crash.
 func (n *node) restart(x *explorer, i, k int) {
 	n.durable, n.pending = n.durable.after(n.pending[:k]), nil
 	n.config = x.firstConfig(i) // it has to hear of later ones again

@@ -7,14 +7,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// table stores each value that worlds are made of once, and numbers them.
+// table holds the values of which worlds are made. It stores each value only once, and gives it a number.
 type table[T any] struct {
 	mu    sync.Mutex
 	ids   map[digest]uint32
 	items atomic.Pointer[[]*T] // replaced as a whole, so that readers need no lock
 }
 
-// put returns the number of the value with digest d. make builds the value the first time.
+// put returns the number of the value with digest d. If the table lacks the value, put calls the function make to
+// build it.
 func (t *table[T]) put(d digest, make func() *T) uint32 {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 // record holds facts that have become true in a world and can never change. It is a value, and
 // part of the world: two worlds in which different entries were acknowledged are different.
 type record struct {
-	committed []fact              // entries 1.. that some machine takes for committed
+	committed []fact              // the entries, from entry 1 on, that some machine considers committed
 	writers   []int               // for each term: number of the claim that sent entries or a Begin, plus 1
 	denied    uint64              // bit set of groups that were answered as not applied
 	acked     replication.EntryID // the last entry answered as applied
@@ -28,7 +28,7 @@ func factOf(e *replication.Entry) fact { return fact{chain: e.Chain, term: e.Ter
 // frontier is the last entry known to be committed.
 func (r *record) frontier() replication.EntryID { return replication.EntryID(len(r.committed)) }
 
-// before is the last committed entry of a term below t.
+// The method before returns the last committed entry whose term is lower than t.
 func (r *record) before(t replication.Term) replication.EntryID {
 	n := len(r.committed)
 	for n > 0 && r.committed[n-1].term >= t {

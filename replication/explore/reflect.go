@@ -155,8 +155,8 @@ const longAgo = replication.Time(10e9)
 // grain is the unit to which times are rounded when each machine has its own clock.
 const grain = replication.Time(time.Microsecond)
 
-// shift moves the clock of a machine back by d, to now; v is the machine or a part of it. Times
-// in messages belong to the clock of their sender, and stay.
+// shift moves the clock of a machine back by d, so that the clock then shows the parameter now. The value v is the
+// machine or a part of it. Times in messages belong to the clock of their sender, and so are not changed.
 func shift(v reflect.Value, d, now replication.Time) {
 	switch {
 	case v.Type() == timeType:

@@ -28,8 +28,8 @@ type Scope struct {
 	Bounds
 }
 
-// ServedClaim describes a claim that was served and appended the first of its groups. If it may
-// release its lease, it has done so before the next one.
+// ServedClaim describes a claim that was served and appended the first of its groups. If the claim is allowed to
+// release its lease, it has done so before the next claim begins.
 type ServedClaim struct {
 	Served []int   // the replicas that served it, from 1
 	Reach  [][]int // for each group, the replicas that it reached

@@ -96,9 +96,9 @@ func Deep() []Scope {
 	}
 }
 
-// moves returns the scope with a change of members from the first list to the second. The stream passes through the
-// configuration with both lists, and ends with the last list. If a third list repeats the first, the change is taken
-// back.
+// The method moves returns the scope with a change of members from the first list to the second. The stream passes
+// through the configuration with both lists, and ends with the last list. If a third list repeats the first, the
+// change is taken back.
 func (s Scope) moves(members ...[]int) Scope {
 	ids := func(list []int) (nodes []replication.NodeID) {
 		for _, i := range list {
@@ -160,7 +160,7 @@ func own(name string, b Bounds, claims ...Claim) Scope {
 	return Scope{Name: name, Replicas: 3, Claims: claims, Lease: instant, Bounds: b}
 }
 
-// shared makes a scope with one clock for all; lease is a number of its ticks.
+// shared makes a scope with one clock for all machines. The parameter lease counts ticks of that clock.
 func shared(name string, lease int, b Bounds, claims ...Claim) Scope {
 	const tick = time.Second
 	return Scope{Name: name, Replicas: 3, Claims: claims, Lease: time.Duration(lease) * tick, Clock: Clock{Tick: tick}, Bounds: b}

@@ -38,7 +38,8 @@ type Result struct {
 	Parts     Parts
 }
 
-// Parts counts the different states of each part, and those that a scope should reach.
+// Parts counts the different states of each part of a world. It also counts some kinds of states that a scope should
+// reach.
 type Parts struct {
 	Nodes, Claims, Messages, Records int
 	Gaps, Trimmed                    int    // nodes with a gap; nodes that have trimmed
@@ -165,7 +166,8 @@ func (h *search) stop(why string) {
 	h.ending.Store(true)
 }
 
-// fail records a failure. It results from the action with the number choice, in the world with the number at.
+// fail records a failure. The parameter at is the number of the world, and the parameter choice is the number of the
+// action that has led from that world to the failure.
 func (h *search) fail(f *Failure, at uint32, choice int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -240,7 +242,7 @@ func (w *walker) block(b *block) {
 	}
 }
 
-// follow visits the successors of world from.
+// follow visits the successors of a world.
 func (w *walker) follow(number uint32, from world) {
 	var print uint64
 	print, w.scratch = w.fingerprint(from, w.scratch)

@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// setup returns the world in which a search begins: the first one, after everything in
-// Scope.Before. It calls tell before each action.
+// setup returns the world in which a search begins: the initial world, after everything in Scope.Before has happened.
+// It calls the function tell before each action.
 func (x *explorer) setup(tell func(world, action)) (world, *Failure) {
 	s := &player{explorer: x, w: x.first(), tell: tell}
 	for i, r := range x.scope.Before {

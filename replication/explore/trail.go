@@ -36,7 +36,7 @@ func (t *trail) add(from uint32, choice uint16) uint32 {
 	return uint32(n)
 }
 
-// to lists the actions that lead from the first world to number n.
+// The method to lists the actions that lead from the first world to the world with the number n.
 func (t *trail) to(n uint32) (choices []uint16) {
 	for n > 0 {
 		c := t.chunks[n/trailChunkSize]

@@ -5,10 +5,9 @@ import (
 	"sync"
 )
 
-// visited stores the worlds found so far: the fingerprint of each without its messages, and its
-// messages in full. A world counts as visited if an earlier one differs from it only by having
-// more messages under way. Messages may be lost, so everything that can happen here could
-// happen there.
+// visited stores the worlds found so far: for each world, a fingerprint that leaves out the messages, and the messages
+// in full. A world counts as visited if an earlier one differs from it only by having more messages under way.
+// Messages may be lost, so everything that can happen in the new world could also happen in the earlier one.
 type visited struct {
 	shards [64]shard
 }
@@ -109,7 +108,7 @@ func covers(packed []byte, net []uint32) bool {
 	return true
 }
 
-// find returns the slot that has print, or the slot for it.
+// find returns the slot that holds a fingerprint, or the free slot where that fingerprint belongs.
 func (s *shard) find(print uint64) *slot {
 	mask := uint64(len(s.slots) - 1)
 	for i := print & mask; ; i = (i + 1) & mask {

@@ -70,7 +70,7 @@ func newExplorer(s Scope) (*explorer, error) {
 	return x, nil
 }
 
-// first is the world before any action.
+// first returns the initial world, in which no action has happened yet.
 func (x *explorer) first() world {
 	w := make(world, x.netAt)
 	for i := range x.members {
@@ -94,7 +94,7 @@ func (x *explorer) claimOf(w world, i int) *claimPart {
 
 func (x *explorer) net(w world) []uint32 { return w[x.netAt:] }
 
-// spent is how often fault t has happened.
+// spent returns how often fault t has happened in world w.
 func (x *explorer) spent(w world, t fault) int {
 	return int(w[x.spentAt+int(t)/4] >> (8 * (t % 4)) & 0xff)
 }
@@ -107,7 +107,7 @@ func (x *explorer) may(w world, t fault) bool {
 	return x.free(t) || x.spent(w, t) < x.scope.of(t)
 }
 
-// spend counts t.
+// spend records that fault t has happened once more.
 func (x *explorer) spend(w world, t fault) {
 	if !x.free(t) {
 		w[x.spentAt+int(t)/4] += 1 << (8 * (t % 4))

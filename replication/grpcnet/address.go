@@ -11,9 +11,9 @@ import (
 // address is where a peer is dialled.
 type address struct {
 	addr string // host:port
-	// source is the IP address from which the peer has connected, with the port of addr. It is "" if the peer has not
-	// connected. It is dialled if the host name in addr does not resolve. That happens because a node that listens on
-	// all addresses announces its machine's name, which other nodes may not know.
+	// The field source is the IP address from which the peer has connected, with the port of addr. It is "" if the
+	// peer has not connected. It is dialled if the host name in addr does not resolve. That happens because a node
+	// that listens on all addresses announces its machine's name, which other nodes may not know.
 	source string
 	own    bool // addr is from the peer's handshake
 }
@@ -25,7 +25,7 @@ func (p *peer) addr() string {
 	return p.address.addr
 }
 
-// suggest sets an address for the peer that this node has learned from other nodes. Such an address may be outdated,
+// suggest sets the peer's address to one that this node has learned from other nodes. Such an address may be outdated,
 // so it does not replace the address that a connected peer has announced itself.
 func (p *peer) suggest(addr string) {
 	up, _ := p.live.state()
@@ -37,7 +37,7 @@ func (p *peer) suggest(addr string) {
 	}
 }
 
-// learn sets the address that the peer has announced in a handshake. ctx is that of the stream.
+// learn sets the address that the peer has announced in a handshake. ctx is the context of the gRPC stream.
 func (n *Net) learn(ctx context.Context, p *peer, addr string) {
 	if _, _, err := net.SplitHostPort(addr); err != nil {
 		return

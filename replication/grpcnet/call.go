@@ -68,8 +68,8 @@ type answer struct{ body []byte }
 func (a *answer) code(c *coder) { payload(c, &a.body) }
 func (a *answer) size() int     { return 16 + len(a.body) }
 
-// Call calls a method on node to, and returns what its handler returned. An *Error in the chain
-// comes from the handler; see also ErrNotSent. Neither side may change a body afterwards.
+// Call calls a method on the given node, and returns what its handler returned. An *Error in the chain comes from the
+// handler; see also ErrNotSent. Neither side may change a body afterwards.
 func (n *Net) Call(ctx context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
 	answer, err := n.call(ctx, to, method, body)
 	if err != nil {
@@ -143,7 +143,7 @@ func open(ctx context.Context, conn grpc.ClientConnInterface, method string, req
 	return s, s.CloseSend()
 }
 
-// answerError returns why no answer came on s. It needs the trailer, so s must have ended.
+// answerError returns an error that says why no answer came on s. It needs the trailer, so s must have ended.
 func answerError(ctx context.Context, s grpc.ClientStream, err error) error {
 	if values := s.Trailer().Get(errorKey); len(values) == 1 {
 		e := new(Error)

@@ -28,7 +28,7 @@ func (n *Net) newCredentials() credentials.TransportCredentials {
 	return &nodeCredentials{certs: n.cfg.Certificates, net: n}
 }
 
-// config returns the configuration for one connection, with the certificates of this moment.
+// config returns the configuration for one connection, with the current certificates.
 func (c *nodeCredentials) config() *tls.Config { return c.certs.Current().NodeConfig("h2") }
 
 // errPlain is the error for a peer that has no certificates.

@@ -58,8 +58,8 @@ func (c *connection) Close() {
 	c.ClientConn.Close()
 }
 
-// connect returns a new connection on which the peer has accepted a handshake. The connection outlives ctx. locate
-// returns an IP address to try in addition to the host name, or "".
+// connect returns a new connection on which the peer has accepted a handshake. The connection outlives ctx. The
+// function locate returns an IP address to try in addition to the host name, or "".
 func (p *peer) connect(ctx context.Context, window int32, locate func(context.Context) string) (conn *connection, err error) {
 	timeout := p.net.cfg.OpenTimeout
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("%w for %v while connecting", errSilent, timeout))
@@ -81,16 +81,16 @@ func (p *peer) headStart() time.Duration {
 	return nameHeadStart + connectTrips*time.Duration(p.distance.Load())
 }
 
-// connectEither connects by host name. While that is slow, and once more if it fails, it also tries the address that
-// locate returns. If the name does not resolve, it is replaced by the source address. On failure, the error is the
-// one for the name or its replacement.
+// connectEither connects by host name. It also tries the address that the function locate returns, both while the
+// connection by name is slow and once more if that connection fails. If the name does not resolve, the name is
+// replaced by the source address. On failure, the error is the one for the name or its replacement.
 func (p *peer) connectEither(ctx context.Context, to address, locate func(context.Context) string, window int32) (*connection, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	nameFailure, nameFailed := context.WithCancel(context.Background())
 	defer nameFailed()
 	second := make(chan *connection, 1)
-	var fallback string // second's goroutine owns it
+	var fallback string // belongs to the goroutine of the second attempt
 	go func() {
 		defer close(second)
 		for last := false; !last; last = nameFailure.Err() != nil {
@@ -184,12 +184,12 @@ func (p *peer) confirm(ctx context.Context, conn *connection, addr string) error
 	}
 	if other, ok := grpcpeer.FromContext(s.Context()); ok {
 		if plain, ok := other.AuthInfo.(insecureInfo); ok {
-			conn.socket = plain.socket // redial has replaced the first one
+			conn.socket = plain.socket // redial has replaced the first socket
 		}
 	}
 	_ = s.SendMsg(&request{method: noMethod}) // if it fails, RecvMsg returns the reason
 	if err = s.RecvMsg(new(answer)); err == nil {
-		md, _ := s.Header() // it has come before the answer
+		md, _ := s.Header() // the header has arrived before the answer
 		return p.net.checkFarRelease(p.Name, md)
 	}
 	err = streamError(err)

@@ -7,9 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tolerateLoss makes a connection with a long round trip use BBR, if the system allows that. Most
-// systems use CUBIC, which takes each lost packet for congestion: with a round trip of 200 ms, and one
-// packet in a hundred lost, it sends less than 100 KB/s.
+// tolerateLoss makes a connection with a long round trip use BBR, if the system allows that. Most systems use CUBIC,
+// which takes each lost packet for congestion: with a round trip of 200 ms, and one packet in a hundred lost, CUBIC
+// sends less than 100 KB/s.
 func tolerateLoss(conn net.Conn, far time.Duration) {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {

@@ -7,5 +7,5 @@ import (
 	"time"
 )
 
-// tolerateLoss does nothing: the system chooses.
+// tolerateLoss does nothing on this system, which chooses the congestion control itself.
 func tolerateLoss(net.Conn, time.Duration) {}

@@ -14,7 +14,7 @@ type gathered struct {
 	below *gather
 }
 
-// newGathered returns one end of a connection, which is tls.Client or tls.Server.
+// newGathered returns one end of a connection. The parameter end is tls.Client or tls.Server.
 func newGathered(conn net.Conn, config *tls.Config, end func(net.Conn, *tls.Config) *tls.Conn) *gathered {
 	below := &gather{Conn: conn, in: bufio.NewReaderSize(conn, ioBuffer)}
 	return &gathered{Conn: end(below, config), below: below}
@@ -57,7 +57,8 @@ func (g *gather) hold() {
 	g.holding = true
 }
 
-// release writes what was held. After an error the connection is broken, since TLS counts the records as sent.
+// release writes the records that were held back. After an error the connection is broken, since TLS counts the
+// records as sent.
 func (g *gather) release() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -34,7 +34,7 @@ type Hello struct {
 	Twin bool `json:",omitempty"`
 }
 
-// within reports whether h and its answer are of the same cluster.
+// within reports whether h and its answer come from nodes of the same cluster.
 func (h Hello) within(answer Hello) bool { return h.Cluster != 0 && h.Cluster == answer.Cluster }
 
 // Service is where a node can be reached.

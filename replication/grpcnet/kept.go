@@ -18,7 +18,7 @@ const (
 	forCalls purpose = iota
 	forScans
 	forPipes
-	purposes // their number
+	purposes // the number of purposes
 )
 
 func (use purpose) window() int32 {
@@ -29,8 +29,8 @@ func (use purpose) window() int32 {
 }
 
 // keptConn is a connection other than a lane, which is kept for further requests. It is dialled in the background
-// until that succeeds. Requests wait only for the first attempt. After that they get the newest error at once, so
-// that a silent peer does not hold up each of them. The peer's mutex guards conn and err.
+// until that succeeds. Requests wait only for the first attempt. After that attempt they get the newest error at once,
+// so that a silent peer does not hold up each of them. The peer's mutex guards conn and err.
 type keptConn struct {
 	stop  context.CancelFunc // ends the dialling
 	tried chan struct{}      // closed when conn or err is set
@@ -38,10 +38,11 @@ type keptConn struct {
 	err   error // why there is no conn
 }
 
-// errDialAgain ends the dialling of a keptConn whose requests should wait for its successor.
+// errDialAgain ends the dialling of a keptConn that is being replaced. The requests that waited for the old keptConn
+// should then wait for the new one.
 var errDialAgain = errors.New("the peer has connected meanwhile")
 
-// conn returns the connection for a purpose, and dials it if there is none.
+// conn returns the connection for a purpose, and dials a connection if there is none.
 func (p *peer) conn(ctx context.Context, use purpose) (*connection, error) {
 	for {
 		c, err := p.keep(use)
@@ -62,7 +63,7 @@ func (p *peer) conn(ctx context.Context, use purpose) (*connection, error) {
 	}
 }
 
-// keep returns the keptConn for a purpose. It replaces one whose connection was lost.
+// keep returns the keptConn for a purpose. It replaces a keptConn whose connection was lost.
 func (p *peer) keep(use purpose) (*keptConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -81,7 +82,8 @@ func (p *peer) keep(use purpose) (*keptConn, error) {
 	return p.kept[use], nil
 }
 
-// isLost reports whether a connection has ended. gRPC may report a new one as connecting after it has carried a call.
+// isLost reports whether a connection has ended. gRPC may report a new connection as still connecting even after that
+// connection has carried a call.
 func isLost(conn *connection) bool {
 	state := conn.GetState()
 	return state != connectivity.Ready && state != connectivity.Connecting
@@ -108,7 +110,7 @@ func (p *peer) dialKept(ctx context.Context, c *keptConn, use purpose) {
 }
 
 // dropLocked closes the connection for a purpose, or stops dialling it. The requests that wait for it fail with the
-// error why.
+// given error.
 func (p *peer) dropLocked(use purpose, why error) {
 	c := p.kept[use]
 	if c == nil {
@@ -121,7 +123,7 @@ func (p *peer) dropLocked(use purpose, why error) {
 	c.conn, c.err, p.kept[use] = nil, why, nil
 }
 
-// closeCalls closes the connections beside the lanes; the next request dials again.
+// closeCalls closes the connections other than the lanes; the next request dials again.
 func (p *peer) closeCalls(why error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,9 +136,9 @@ func (p *peer) closeCallsLocked(why error) {
 	}
 }
 
-// linked records that a live lane to the address remote is about to come up. The connections that are still being
-// dialled start afresh. Otherwise requests would get an old error, or wait for a name that no longer leads to the
-// peer.
+// linked records that a live lane to the given remote address is about to come up. The connections that are still
+// being dialled start afresh. Otherwise requests would get an old error, or wait for a name that no longer leads to
+// the peer.
 func (p *peer) linked(remote string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -161,7 +163,7 @@ func (p *peer) unlinked(silent bool) {
 	}
 }
 
-// callsFail reports whether the last attempt to dial a connection beside the lanes has failed.
+// callsFail reports whether the last attempt to dial a connection other than a lane has failed.
 func (p *peer) callsFail() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,8 +8,9 @@ import (
 	"google.golang.org/grpc"
 )
 
-// Pipe carries messages between two nodes, in both directions. Unlike a lane it loses none: each direction delivers
-// a prefix of what was sent, in order, and then the pipe breaks. One goroutine may call Send, one Recv, and any Close.
+// Pipe carries messages between two nodes, in both directions. Unlike a lane it loses none: each direction delivers a
+// prefix of what was sent, in order, and then the pipe breaks. One goroutine at a time may call Send, and one at a
+// time may call Recv. Any goroutine may call Close.
 type Pipe interface {
 	// Send blocks while the other side is slow. The caller must not change the message afterwards.
 	Send(message []byte) error

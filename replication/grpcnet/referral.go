@@ -40,7 +40,7 @@ func (p *peer) locateOwn(context.Context) string {
 	return p.laneEnd
 }
 
-// locate is locateOwn, but asks a random other node while the live lane is down.
+// locate is like locateOwn, but asks a random other node while the live lane is down.
 func (p *peer) locate(ctx context.Context) string {
 	if ip := p.locateOwn(ctx); ip != "" {
 		return ip

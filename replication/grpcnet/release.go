@@ -16,7 +16,7 @@ func (v Versions) excludes(other Versions) bool {
 	return v.Newest != 0 && other.Newest != 0 && (v.Newest < other.Oldest || other.Newest < v.Oldest)
 }
 
-// tooOld matches what the releases before 0.11 call themselves.
+// tooOld matches the version strings of the releases before 0.11.
 var tooOld = regexp.MustCompile(`^(v0\.([0-9]|10)\.|devel|unknown$|[0-9a-f]{12}\+?$)`)
 
 // IsTooOld reports whether a node with this version of the program is refused.
@@ -30,9 +30,9 @@ func (n *Net) checkRelease(b *handshake) error {
 	return n.errUnfit(b.name, b.version)
 }
 
-// checkFarRelease is checkRelease for a peer that has just accepted this node's handshake on a new connection. The
-// check is needed because older releases accept the handshake too. md has the headers of the peer's answer. A
-// connection stays with one process, so nothing that is sent on it later can reach another release.
+// checkFarRelease is like checkRelease, but for a peer that has just accepted this node's handshake on a new
+// connection. The check is needed because older releases accept the handshake too. md has the headers of the peer's
+// answer. A connection stays with one process, so nothing that is sent on it later can reach another release.
 func (n *Net) checkFarRelease(name string, md metadata.MD) error {
 	b, err := readHandshake(md)
 	if err != nil { // only releases that are too old answer without a handshake

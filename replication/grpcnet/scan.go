@@ -40,7 +40,7 @@ func (n *Net) serveScan(s grpc.ServerStream) error {
 	ctx, stop := n.untilClose(s.Context())
 	defer stop()
 	out := scanWriter{stream: s}
-	out.frame = coder{writing: true, copying: true} // data is valid only during send
+	out.frame = coder{writing: true, copying: true} // an entry's data is valid only during the call of send
 	if err := n.handlers.Scan(ctx, r.ScanRequest, out.send); err != nil {
 		return handlerError(s, err)
 	}
@@ -78,9 +78,8 @@ func (w *scanWriter) flush() error {
 	return err
 }
 
-// Scan iterates over the entries that the Scan handler of node to returns. It holds one frame
-// at a time; the connection's window limits how much more is on its way. The errors are those
-// of Call.
+// Scan iterates over the entries that the Scan handler of the given node returns. It holds one frame at a time; the
+// connection's window limits how much more is on its way. The errors are those of Call.
 func (n *Net) Scan(ctx context.Context, to replication.NodeID, req node.ScanRequest) (node.Scanner, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	s, err := n.ask(ctx, to, methodScan, &scanRequest{req})

@@ -14,9 +14,9 @@
 // A counter alone would not do, since a copy catches up with it by restarting.
 //
 // The package has no I/O, clock or randomness. The caller must make a lineage durable before any other node hears of
+// it.
 //
 // To test it: go test ./replication/incarnation
-// it.
 package incarnation
 
 import (
@@ -32,7 +32,7 @@ type Mark uint64
 // Unknown stands for a mark that is not known, and so may have any value.
 const Unknown Mark = math.MaxUint64
 
-// Incarnation is one run of a data directory, up to a mark. The zero value is none.
+// Incarnation is one run of a data directory, up to a mark. The zero value stands for no incarnation.
 type Incarnation struct {
 	Number uint64 // counts the starts, from 1
 	Nonce  uint64 // random, and not 0
@@ -47,14 +47,14 @@ func (i Incarnation) After(o Incarnation) bool {
 	return i.Number > o.Number || i.Same(o) && i.Mark > o.Mark
 }
 
-// Lineage lists the newest incarnations of a data directory, with consecutive numbers. The last one
-// is running. The others have the mark at which the next one found the directory.
+// Lineage lists the newest incarnations of a data directory, with consecutive numbers. The last one is running. Each
+// earlier incarnation has the mark that the directory had when the following incarnation began.
 type Lineage []Incarnation
 
 // Longest is the maximum length of a lineage, which is sent in every handshake.
 const Longest = 100
 
-// Current returns the incarnation that is running; none if l is empty.
+// Current returns the incarnation that is running, or the zero value if l is empty.
 func (l Lineage) Current() Incarnation {
 	if len(l) == 0 {
 		return Incarnation{}
@@ -72,8 +72,8 @@ func (l Lineage) Next(found Mark, random uint64) Lineage {
 }
 
 // Override is like Next, but the result covers whatever other nodes remember. It is for an operator who accepts the
-// loss. seen is what one of those nodes remembers. The others may remember later starts, so the number leaves a wide
-// margin.
+// loss. The parameter seen is what one of those nodes remembers. Other nodes may remember later starts, so the number
+// leaves a wide margin.
 func (l Lineage) Override(seen Incarnation, random uint64) Lineage {
 	const unseen = 1 << 20
 	return Lineage{{Number: max(l.Current().Number, seen.Number) + unseen}}.Next(Unknown, random)
@@ -82,13 +82,14 @@ func (l Lineage) Override(seen Incarnation, random uint64) Lineage {
 // ErrBehind is in the chain of the errors of Covers.
 var ErrBehind = errors.New("its data directory is a copy, or was restored to an earlier state")
 
-// Covers returns an error unless the directory's history includes the incarnation seen, up to its mark. now is the
-// directory's current mark, read after seen was received, or Unknown. l must not be empty.
+// Covers returns an error unless the directory's history includes the incarnation that another node has seen, up to
+// that incarnation's mark. The parameter now is Unknown, or the directory's current mark, read after the other node's
+// report was received. l must not be empty.
 func (l Lineage) Covers(seen Incarnation, now Mark) error {
 	if current := l.Current(); seen.Number > current.Number {
 		return fmt.Errorf("%w: this is its start number %d, and the node has had %d", ErrBehind, current.Number, seen.Number)
 	}
-	// If seen is too old to be listed, only the mark can be compared.
+	// If the incarnation that was seen is too old to be listed, only the mark can be compared.
 	i := slices.IndexFunc(l, func(own Incarnation) bool { return own.Number >= seen.Number })
 	own := l[i]
 	if i == len(l)-1 {

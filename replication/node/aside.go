@@ -23,8 +23,8 @@ type Copy struct {
 	// IsTail.
 	Void bool
 
-	// unreadable is 0, unless an attempt to duplicate this copy could not read a batch. It is then the first entry of
-	// that batch.
+	// The field unreadable is 0, unless an attempt to duplicate this copy could not read a batch. It is then the first
+	// entry of that batch.
 	unreadable replication.EntryID
 }
 

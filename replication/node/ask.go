@@ -34,9 +34,9 @@ func (a Answers) Took(n replication.NodeID) bool {
 }
 
 // Ask sends one request to every node of config, and collects the answers. It returns when a majority has answered
-// without a refusal, when a majority has refused, when every node has answered, or when ctx ends. If all is set, a
-// majority is not enough. Ask repeats the request to nodes that refuse or do not answer, so m must be harmless if it
-// arrives twice, as Probe and Trim are.
+// without a refusal, when a majority has refused, when every node has answered, or when ctx ends. If the parameter all
+// is true, a majority is not enough. Ask repeats the request to nodes that refuse or do not answer, so m must be
+// harmless if it arrives twice, as Probe and Trim are.
 func (n *Node) Ask(ctx context.Context, stream replication.StreamID, config replication.Configuration, m replication.Message, all bool) Answers {
 	return n.AskAs(ctx, n.NewClaimID(), stream, config, m, all)
 }
@@ -76,7 +76,7 @@ func (n *Node) AskAs(ctx context.Context, id replication.ClaimID, stream replica
 	return s.finish(a)
 }
 
-// finish ends a and returns its answers.
+// finish ends the question a, and returns its answers.
 func (s *shard) finish(a *ask) Answers {
 	if !s.call(func() { s.endAsk(a) }) {
 		<-s.stopped // after that the owner does not use a any more
@@ -84,7 +84,7 @@ func (s *shard) finish(a *ask) Answers {
 	return a.answers
 }
 
-// ask sends a's question to the members that have not answered. It also asks those that have refused, since they may
+// ask sends the question a to the members that have not answered. It also asks those that have refused, since they may
 // have heard of the stream by now. Only the owner calls it.
 func (s *shard) ask(a *ask) {
 	if a.over {
@@ -127,7 +127,7 @@ func (a *ask) enough() bool {
 	return len(a.answers) == len(a.config.Nodes()) || !a.all && (a.config.Majority(a.answers.Took) || a.config.Majority(refused))
 }
 
-// endAsk ends a. The answers stay for its caller.
+// endAsk ends the question a. Its answers are kept for the caller that asked.
 func (s *shard) endAsk(a *ask) {
 	a.over = true
 	delete(s.asks, a.id)

@@ -16,14 +16,14 @@ type audience struct {
 	absent  bool     // no reader came for a whole period, and none has come since
 
 	// When a reader last arrived after an absence, the writer may have been holding back the commit of the entries up
-	// to delayed. By delayedUntil, the writer has sent that commit in any case.
+	// to the field delayed. By delayedUntil, the writer has sent that commit in any case.
 	delayed      replication.EntryID
 	delayedUntil replication.Time
 }
 
 // BeginRead announces a reader. If the replica has had none for a while, Commit may be up to replication.UnreadDelay
-// behind the writer. Then wait is positive, and the reader should wait at most that long for Commit to reach entry.
-// That usually takes one round trip.
+// behind the writer. In that case BeginRead returns a positive duration, and the reader should wait at most that long
+// for Commit to reach the returned entry. That usually takes one round trip.
 func (p *Progress) BeginRead() (entry replication.EntryID, wait time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -50,8 +50,8 @@ func (e *ClaimError) Error() string {
 	return fmt.Sprintf("claim failed: %v by term %d of %s, whose lease has %v left", e.Cause, e.Term, e.Holder, e.Remaining)
 }
 
-// claimError returns the error for a claim that ended for cause. r is the last refusal, and term is the term of the
-// claim that r names.
+// claimError returns the error for a claim that ended with the given cause. r is the last refusal, and term is the
+// term of the claim that r names.
 func claimError(cause replication.Cause, r replication.Refused, term replication.Term) *ClaimError {
 	return &ClaimError{
 		Cause:     cause,

@@ -7,12 +7,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// command is a request of a Writer's user to the owner.
+// command is a request that a user of a Writer sends to the shard's owner.
 type command struct {
 	writer *Writer
 	kind   commandKind
 
-	// For an append.
+	// The following fields are set for an append.
 	payloads [][]byte
 	size     int64
 	opts     AppendOptions
@@ -155,7 +155,7 @@ func (s *shard) settleWriter(w *Writer) {
 	}
 }
 
-// fail ends a claim because of other claims or missing replicas.
+// fail ends a claim that cannot succeed, because other claims hold the stream or because replicas are missing.
 func (s *shard) fail(w *Writer, cause replication.Cause) {
 	s.end(w, claimError(cause, w.machine.Refusal(), w.machine.RivalTerm()), cause)
 }
@@ -202,7 +202,7 @@ func (w *Writer) becomeReady() {
 	close(w.ready)
 }
 
-// tellElected calls elected, once for each term that a majority has promised.
+// tellElected calls the function w.elected, once for each term that a majority has promised.
 func (w *Writer) tellElected() {
 	if term := w.machine.Term(); w.elected != nil && w.machine.Elected() && term != w.electedTerm {
 		w.electedTerm, w.electedAt = term, w.shard.now

@@ -27,17 +27,20 @@ type Config struct {
 	RepairRate int
 	// KeptTerms is how many terms of a stream's history must stay: see replication.KeepTerms.
 	KeptTerms int
-	// Nearness returns how near the other nodes are. It must not block. Nil, or a result of nil, prefers none.
+	// Nearness returns how near the other nodes are. It must not block. If the function or its result is nil, no node
+	// is preferred.
 	Nearness func() replication.Nearness
-	// Pace returns how slow the nodes are. It is called for every round. Nil is the usual speed.
+	// Pace returns how slow the nodes are. It is called for every round. If it is nil, the nodes are assumed to have
+	// the usual speed.
 	Pace func() replication.Pace
-	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
-	// acknowledges nothing any more. It must not call Close, which waits for it.
+	// OnFatal is called once, in a goroutine of its own, when the storage has failed and the node acknowledges nothing
+	// any more. It must not call Close, because Close waits for OnFatal to return.
 	OnFatal func(error)
 	// OnSync is called after each sync. Its arguments are the time that the batch took to become durable, and whether
 	// the batch was so small that waking up for it cost more than the work. OnSync must not block.
 	OnSync func(time.Duration, bool)
-	// Load returns the share of the machine's processor time that is in use; nil is an idle machine. It must not block.
+	// Load returns the share of the machine's processor time that is in use. It must not block. If it is nil, the
+	// machine counts as idle.
 	Load func() float64
 	// Links returns a channel that is closed when a link to another node comes up or goes down. Nil if the transport
 	// does not report that.
@@ -68,8 +71,8 @@ type Limits struct {
 	// BatchBytes is the size of a batch in bytes of entries, unless a single write is larger.
 	// So the writes that wait after a stall of the disk do not make one huge batch.
 	BatchBytes int // 8 MiB, but at most a sixteenth of Space.Reserve
-	// Readers is how many reads for machines run at a time. The others wait; a machine has only
-	// a few.
+	// Readers is how many reads for machines run at a time. Further reads wait. Each machine has only a few reads
+	// under way.
 	Readers int // 4
 }
 

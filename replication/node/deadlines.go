@@ -48,7 +48,7 @@ func (d *deadlines) first() replication.Time {
 	return replication.Never
 }
 
-// pop removes and returns the machine with the earliest deadline, if that is not after now.
+// pop removes and returns the machine with the earliest deadline, if that deadline has been reached.
 func (d *deadlines) pop(now replication.Time) (*slot, bool) {
 	if d.first() > now || len(d.heap) == 0 {
 		return nil, false
@@ -86,7 +86,8 @@ func (d *deadlines) replace(i int, with deadline) {
 	d.put(i, with)
 }
 
-// earliestChild returns an index beyond the heap if i has no child.
+// earliestChild returns the index of the child of i that has the earliest deadline. If i has no child, it returns an
+// index beyond the end of the heap.
 func (d *deadlines) earliestChild(i int) int {
 	earliest := i*heapChildren + 1
 	end := min(earliest+heapChildren, len(d.heap))

@@ -13,8 +13,8 @@ import (
 // the batches. So one batch is applied while the previous one is being synced, and the writes that arrive in the
 // meantime form the next batch. A single write is never delayed, and under load the batches grow by themselves.
 //
-// Limits.DiskBytes bounds the queue: above it, shards drop the messages that would add entries
-// (full). An error is final: nothing is reported as durable any more, and the node stops.
+// Limits.DiskBytes bounds the queue: above it, shards drop the messages that would add entries (see the method full).
+// An error is final: nothing is reported as durable any more, and the node stops.
 type disk struct {
 	storage Storage
 	shards  []*shard
@@ -193,7 +193,7 @@ func (a *applier) store(first *diskJob, sync bool) (Pending, error) {
 	return pending, err
 }
 
-// mark records in b that owner's writes go up to seq.
+// mark records in b that the batch has the given replica's writes up to seq.
 func (a *applier) mark(b *batch, owner *replica, seq uint64) {
 	list := &b.synced[owner.shard.index]
 	if owner.disk.batch != a.batches {

@@ -32,8 +32,9 @@ func (q *diskQueue) put(jobs []diskJob) {
 	}
 }
 
-// take waits for the caller's turn, which lasts until release. It returns either one drop or the writes of one batch,
-// and reuses the memory of spare. It returns nothing when the queue is closed and empty.
+// take waits for the caller's turn, which lasts until the caller calls release. It returns either one job that drops a
+// replica, or the writes of one batch. It reuses the memory of the parameter spare. It returns nothing when the queue
+// is closed and empty.
 func (q *diskQueue) take(spare []diskJob) (jobs []diskJob, bytes int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -85,9 +86,9 @@ func (q *diskQueue) offerLocked() {
 	}
 }
 
-// batchOf returns how many of the first jobs form the next batch, and the size of their entries. A batch ends once it
-// has limit bytes. It also ends before a write that cuts off entries in doubt, because the earlier writes may contain
-// those entries. A drop is a batch by itself. So is a write above the limit, as Space.Journal assumes.
+// batchOf returns how many of the first jobs form the next batch, and the size of their entries. A batch ends once its
+// size reaches the limit. It also ends before a write that cuts off entries in doubt, because the earlier writes may
+// contain those entries. A drop is a batch by itself. So is a write above the limit, as Space.Journal assumes.
 func batchOf(jobs []diskJob, limit int) (n, bytes int) {
 	if jobs[0].drop != nil {
 		return 1, 0

@@ -13,16 +13,16 @@ type Mark struct {
 	AppendedAt int64
 }
 
-// Below returns the frozen copy of a stream, if that copy has entries at or below last.
+// Below returns the frozen copy of a stream, if that copy has entries at or below the entry id last.
 func (n *Node) Below(stream replication.StreamID, last replication.EntryID) (c Copy, ok bool) {
 	c, ok = n.InPlace(stream)
 	return c, ok && !c.Void && c.Log.State.Frozen && c.Log.Tail != nil && c.Log.State.First <= last
 }
 
-// RaiseTo prepares a survivor of a recovery for Host, so that its log reaches at least the committed entry floor. If
-// the frozen copy lacks that entry, or there is no copy, the log is replaced by an empty one that continues after
-// floor. The entries up to floor must be safe elsewhere. If the copy has entries above floor, they belong to a log
-// that contradicts floor, so they were never committed.
+// RaiseTo prepares a survivor of a recovery for Host, so that its log reaches at least a given committed entry, the
+// floor. If the frozen copy lacks that entry, or there is no copy, the log is replaced by an empty one that continues
+// after the floor. The entries up to the floor must be safe elsewhere. If the replaced copy has entries above the
+// floor, they belong to a log that contradicts the floor, so they were never committed.
 func (n *Node) RaiseTo(stream replication.StreamID, config replication.Configuration, floor Mark) error {
 	if _, running := n.Progress(stream); running || n.Quarantined(stream) != nil {
 		return nil

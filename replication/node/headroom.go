@@ -27,15 +27,15 @@ const (
 	headroomWindow = 100 * time.Millisecond
 	// fullLoad is the share of processor time above which background reads slow down.
 	fullLoad = 0.6
-	// At manyWrites writes a second, a reader may read leastReadRate bytes a second. At a tenth of those writes it
-	// may read ten times as much.
+	// When the node does manyWrites writes a second, a reader may read leastReadRate bytes a second. When the node
+	// does a tenth as many writes, a reader may read ten times as much.
 	manyWrites    = 5000
 	leastReadRate = 32 << 20
-	// catchUp is how many times faster than the appends a reader may always be, so that it reaches the end of the log.
+	// A reader may always read at catchUp times the rate of the appends, so that it reaches the end of the log.
 	catchUp = 3
 )
 
-// wrote counts a batch.
+// wrote counts a batch that was written.
 func (h *headroom) wrote(now replication.Time, writes, bytes int) {
 	h.writes, h.bytes = h.writes+writes, h.bytes+bytes
 	window := now.Sub(h.since)

@@ -104,8 +104,8 @@ func (n *Node) SyncTimes() SyncTimes {
 	return t
 }
 
-// Synced reports whether the disk has completed a sync lately. On an idle node it starts one, and waits
-// for it until ctx ends. That costs at most one sync a second, and none while no caller asks.
+// Synced reports whether the disk has completed a sync lately. On an idle node it starts a sync, and waits for that
+// sync until ctx ends. That costs at most one sync a second, and none while no caller asks.
 func (n *Node) Synced(ctx context.Context) bool {
 	h, clock := &n.disk.health, n.config.Clock
 	switch {

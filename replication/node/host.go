@@ -13,8 +13,8 @@ import (
 // ErrOccupied means that a void copy is stored where the replica would be. MoveVoid makes room.
 var ErrOccupied = errors.New("a void copy is in the place of the replica")
 
-// Host makes a replica of a stream on this node, unless there is one. A copy that was set aside, and is not
-// void, becomes the replica again. If the storage holds a damaged one, that is put into quarantine.
+// Host makes a replica of a stream on this node, unless the node already has one. A copy that was set aside, and is
+// not void, becomes the replica again. If the storage holds a damaged replica, that replica is put into quarantine.
 func (n *Node) Host(stream replication.StreamID, config replication.Configuration) error {
 	if stream == 0 || stream != StreamOf(stream) || !config.Has(n.config.Self) {
 		return fmt.Errorf("host stream %d on %v: this node is not a member of %v", stream, n.config.Self, config)

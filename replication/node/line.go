@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Place carries the ticket of a waiting claim over to the next claim of the same program and stream, which then continues
-// the wait. The zero value has no ticket yet, and a nil Place keeps none.
+// Place carries the ticket of a waiting claim over to the next claim of the same program and stream, which then
+// continues the wait. The zero value has no ticket yet, and a nil Place keeps no ticket.
 type Place struct {
 	kept atomic.Pointer[replication.Ticket]
 }
@@ -41,7 +41,8 @@ func (n *Node) Standbys(stream replication.StreamID) []replication.Standby {
 	return list
 }
 
-// Reigns is replication.Replica.Reigns of this node's replica of a stream; false if it has none.
+// Reigns returns the result of replication.Replica.Reigns for this node's replica of a stream. It returns false if the
+// node has no such replica.
 func (n *Node) Reigns(stream replication.StreamID) (report replication.ReignReport, hosted bool) {
 	s := n.shardOf(stream)
 	s.call(func() {
@@ -52,7 +53,8 @@ func (n *Node) Reigns(stream replication.StreamID) (report replication.ReignRepo
 	return report, hosted
 }
 
-// RestartWait is replication.Replica.RestartWait of this node's replica of a stream; 0 if it has none.
+// RestartWait returns the result of replication.Replica.RestartWait for this node's replica of a stream. It returns 0
+// if the node has no such replica.
 func (n *Node) RestartWait(stream replication.StreamID) (left time.Duration) {
 	s := n.shardOf(stream)
 	s.call(func() {

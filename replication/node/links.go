@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A sweep tells sweepBatch replicas of a changed link every sweepPause: 5,000 a second, or 100,000 in 20 s. Each of them
-// may send a question to its other members. Without the pauses, these would overflow the inboxes (Limits.Messages), and
-// appends would be dropped with them.
+// A sweep tells the replicas that a link has changed. It tells sweepBatch of them every sweepPause, which makes 5,000
+// a second, or 100,000 in 20 s. Each of them may send a question to its other members. Without the pauses, these
+// questions would overflow the inboxes (Limits.Messages), and appends would be dropped with them.
 const (
 	sweepBatch = 50
 	sweepPause = 10 * time.Millisecond
@@ -43,7 +43,7 @@ func (n *Node) sweep() {
 	}
 }
 
-// linkChanged steps the replicas of those streams that belong to this shard.
+// linkChanged tells replicas that a link has changed. It skips the streams that do not belong to this shard.
 func (s *shard) linkChanged(streams []replication.StreamID) {
 	for _, id := range streams {
 		if r := s.replicas[id]; r != nil {

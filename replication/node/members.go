@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Configure tells this node's replica of a stream about a newer configuration, and the claims that
-// are still under way. Writers that serve are told by their own Configure.
+// Configure announces a newer configuration of a stream to this node's replica, and to the claims that are still under
+// way. A writer that already serves is told through Writer.Configure.
 func (n *Node) Configure(stream replication.StreamID, config replication.Configuration) error {
 	s := n.shardOf(stream)
 	if !s.call(func() { s.configure(stream, config) }) {

@@ -25,14 +25,14 @@ const (
 // StreamOf returns the stream whose replica or copy the storage keeps under a key.
 func StreamOf(key replication.StreamID) replication.StreamID { return key & (1<<placeShift - 1) }
 
-// IsKept reports whether Keep has made c. Only an operator may delete such a copy.
+// IsKept reports whether c was made by Node.Keep. Only an operator may delete such a copy.
 func (c Copy) IsKept() bool { return c.Key>>placeShift >= keptPlace }
 
 var errNoRoom = errors.New("the disk is nearly full")
 
-// MoveVoid moves the void copy that is in the place of a stream's replica to another key. It reads and writes
-// the whole copy, which takes about size bytes of the disk. If it fails, or the node crashes, the copy is still in its
-// place.
+// MoveVoid moves the void copy that is in the place of a stream's replica to another key. It reads and writes the
+// whole copy, which takes about as many bytes of the disk as the parameter size says. If it fails, or the node
+// crashes, the copy is still in its place.
 func (n *Node) MoveVoid(stream replication.StreamID, size uint64) error {
 	c, ok := n.InPlace(stream)
 	if !ok || !c.Void {
@@ -49,7 +49,7 @@ func (n *Node) MoveVoid(stream replication.StreamID, size uint64) error {
 // IsKept is true. size is as in MoveVoid.
 func (n *Node) Keep(c Copy, size uint64) error { return n.duplicateFrom(keptPlace, c, size) }
 
-// duplicateFrom makes a void duplicate of c at the first free place from lowest on.
+// duplicateFrom makes a void duplicate of c at the first free place that is not below the parameter lowest.
 func (n *Node) duplicateFrom(lowest replication.StreamID, c Copy, size uint64) error {
 	key, listed, err := n.placeFor(lowest, c)
 	if err = cmp.Or(err, n.obstacle(c, size)); err != nil {
@@ -127,7 +127,8 @@ func (n *Node) duplicate(c Copy, key replication.StreamID) error {
 	}
 }
 
-// readBatch returns consecutive entries that are stored under a key: the first ones at or above from.
+// readBatch returns consecutive entries that are stored under a key. They are the first stored entries at or above the
+// parameter from.
 func (n *Node) readBatch(key replication.StreamID, from replication.EntryID) (entries []replication.Entry, err error) {
 	scan := n.config.Storage.Scan(ScanRequest{Stream: key, From: from, To: math.MaxInt64})
 	for size := 0; size < moveBatch && scan.Next(); {

@@ -173,7 +173,8 @@ func (n *Node) Deliver(envelopes []replication.Envelope) {
 			}
 		}
 	}
-	// A shard that was woken for the first message would begin with a part of the frame, and sync twice.
+	// Wake the shards only now. A shard that was woken for the first message would begin with only a part of the
+	// frame, and so would sync twice.
 	for _, s := range unattended {
 		s.attend(len(envelopes), bytes)
 	}

@@ -19,8 +19,8 @@ const (
 	// pressureSlack is how much longer than the baseline a batch may take without a
 	// pause for background work.
 	pressureSlack = 10 * time.Millisecond
-	// baselineBatches is roughly how many batches it takes for the baseline to forget one quick batch. That tells a
-	// busy disk, which still has some quick batches, from a slow disk, which has none.
+	// baselineBatches is roughly how many batches it takes for the baseline to forget one quick batch. This
+	// distinguishes a busy disk, which still has some quick batches, from a slow disk, which has none.
 	baselineBatches = 1 << 14
 	// A pause is pauseFactor times as long as the excess. It is limited to maxPause, because other nodes wait only a
 	// second before they ask another member.

@@ -149,7 +149,7 @@ func (p *Progress) AfterChange(f func()) {
 	p.waited.Store(true)
 }
 
-// reached is the part of a replica's state that is published.
+// The type reached is the part of a replica's state that is published.
 type reached struct {
 	first, commit, flush, tail replication.EntryID
 	tailAt                     int64

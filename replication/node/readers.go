@@ -30,7 +30,7 @@ type readers struct {
 	fail       func(error) // stops the node
 }
 
-// readPauses are the pauses before the tries that follow a failed read.
+// readPauses holds the length of the pause before each retry of a failed read.
 var readPauses = [...]time.Duration{10 * time.Millisecond, 100 * time.Millisecond, time.Second}
 
 type readJob struct {

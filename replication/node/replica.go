@@ -17,8 +17,8 @@ type replica struct {
 	slot     slot
 	gone     bool // stopped; late reports of the disk must not reach a new replica of the stream
 
-	// gaps are the durable gaps. later holds those of writes that are not durable yet, oldest
-	// first.
+	// The field gaps holds the gaps that are durable. The field later holds the gaps of the writes that are not
+	// durable yet, oldest first.
 	gaps  []replication.Gap
 	later []writtenState
 

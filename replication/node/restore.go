@@ -48,7 +48,7 @@ func (n *Node) restore() error {
 	return nil
 }
 
-// restored is what storage holds of a replica: nothing, a machine, or damaged data.
+// A value of type restored is what storage holds of a replica: nothing, a machine, or damaged data.
 type restored struct {
 	machine *replication.Replica
 	log     replication.Loaded

@@ -9,10 +9,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// shard holds the machines of some of the streams. The goroutine that holds the mutex turn is their owner, and steps
-// them in rounds (round.go). The shard's own goroutine holds turn except while it sleeps, which it does until
-// something arrives or the earliest deadline comes. While it sleeps, another goroutine may take turn for one round:
-// see attend.
+// shard holds the machines of some of the streams. The goroutine that holds the mutex named turn is the owner of those
+// machines, and steps them in rounds (round.go). The shard's own goroutine holds that mutex except while it sleeps,
+// which it does until something arrives or the earliest deadline comes. While it sleeps, another goroutine may take
+// the mutex for one round: see attend.
 type shard struct {
 	node    *Node
 	index   int
@@ -23,7 +23,7 @@ type shard struct {
 	quarantine sync.Map // StreamID -> error: why the replica is in quarantine; for readers
 	aside      sync.Map // StreamID -> []Copy, never changed in place; for readers
 
-	hasBlocked atomic.Bool // blocked may have replicas
+	hasBlocked atomic.Bool // the map blocked may contain replicas
 
 	turn      sync.Mutex // guards the fields from here on; never unlocked after shutdown
 	replicas  map[replication.StreamID]*replica
@@ -98,7 +98,7 @@ func (s *shard) wait() bool {
 	return !s.node.stops()
 }
 
-// rest sets the timer for the next round. It returns false if that is due now.
+// rest sets the timer for the next round. It returns false if that round is due now.
 func (s *shard) rest() bool {
 	if s.unfinished() || s.deadlines.first() <= s.now {
 		return false
@@ -110,9 +110,10 @@ func (s *shard) rest() bool {
 // smallBytes is the size up to which the work on entries costs less than waking a thread.
 const smallBytes = 16 << 10
 
-// attend makes sure that a round will run. The caller is putting the given number of items into the inbox, with about
-// that many bytes of entries. For a single small item and an idle shard, the caller runs the round itself. More work
-// than that would delay the caller's next read or sync, so attend then wakes the shard's goroutine instead.
+// attend makes sure that a round will run. The caller is putting the given number of items into the inbox, and the
+// parameter bytes is roughly the size of their entries. For a single small item and an idle shard, the caller runs the
+// round itself. More work than that would delay the caller's next read or sync, so attend then wakes the shard's
+// goroutine instead.
 func (s *shard) attend(items, bytes int) {
 	if items > 1 || bytes > smallBytes || !s.tryRound() {
 		s.inbox.signal()
@@ -136,7 +137,7 @@ func (s *shard) tryRound() (done bool) {
 // nearDeadline is how near a postponed deadline has to be for the timer to be reset to it.
 const nearDeadline = 10 * time.Millisecond
 
-// arm makes the timer fire at next, or before. Most deadlines move to a later time with every append:
+// arm makes the timer fire at the given time, or earlier. Most deadlines move to a later time with every append:
 //
 //   - The timer is not reset for a distant deadline, such as the end of a lease. It then fires needlessly once per
 //     lease, which costs less than resetting it in each round.

@@ -45,9 +45,9 @@ func (r Room) String() string {
 	return [...]string{"enough", "low", "none"}[r]
 }
 
-// UseReserve lets this node's replica of a stream take entries until RoomNone, from now until the replica is deleted.
-// That is for streams whose small entries allow space to be freed. The system stream always uses the reserve, because
-// DROP STREAM is such an entry.
+// UseReserve lets this node's replica of a stream take entries until the free space has fallen to RoomNone. The
+// permission lasts until the replica is deleted. That is for streams whose small entries allow space to be freed. The
+// system stream always uses the reserve, because DROP STREAM is such an entry.
 func (n *Node) UseReserve(stream replication.StreamID) {
 	if _, known := n.reserveUsers.LoadOrStore(stream, true); known {
 		return
@@ -93,12 +93,12 @@ const (
 	idleSpaceEvery = time.Second
 )
 
-// written counts the bytes written. After about one batch, the free space is checked.
+// The type written counts the bytes written. After about one batch, the free space is checked.
 type written struct {
 	bytes atomic.Int64 // since the last check
 	limit int64
-	some  chan struct{} // capacity 1: signals that bytes is no longer 0
-	full  chan struct{} // capacity 1: signals that bytes has reached limit
+	some  chan struct{} // capacity 1: signals that the field bytes is no longer 0
+	full  chan struct{} // capacity 1: signals that the field bytes has reached the limit
 }
 
 func (w *written) add(bytes int) {
@@ -118,7 +118,7 @@ func signal(c chan struct{}) {
 	}
 }
 
-// awaitCheck returns true when the next check is due, and false if stop is closed before.
+// awaitCheck returns true when the next check is due, and false if the channel stop is closed first.
 func (w *written) awaitCheck(room Room, stop <-chan struct{}) bool {
 	if room == RoomEnough {
 		select {

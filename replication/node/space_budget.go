@@ -8,8 +8,8 @@ import "sync/atomic"
 //
 //	take ──► queued, applied ──► synced: spend ──► the next check sees the bytes, on the disk or in Space.Owed
 //
-// Bytes count from take until a check of the disk has seen them. So they may count twice for a moment, but they are
-// never missed. Any goroutine may call a spaceBudget.
+// Bytes count from the call of take until a check of the disk has seen them. So they may count twice for a moment, but
+// they are never missed. Any goroutine may call a spaceBudget.
 type spaceBudget struct {
 	taken, spent atomic.Int64 // bytes since the start
 	checked      atomic.Pointer[spaceCheck]
@@ -23,8 +23,9 @@ type spaceCheck struct {
 
 // demand is a write that needs space.
 type demand struct {
-	bytes int // of its entries
-	// vital entries are needed to free space or to complete a claim, so they may use all that is left.
+	bytes int // the size of the write's entries
+	// The field vital marks entries that are needed to free space or to complete a claim, so they may use all the
+	// space that is left.
 	vital bool
 }
 
@@ -32,8 +33,8 @@ type demand struct {
 // journal's growth.
 func (s Space) cost(bytes int) int64 { return int64(bytes) + max(0, int64(bytes)-int64(s.Journal)) }
 
-// usable returns how many bytes writes like d may take. Ordinary entries must leave room for the ballast, plus 1.5
-// times the free space at which RoomNone begins. So they never keep the catalog from changing.
+// usable returns how many bytes of the disk are available to a write like d. Ordinary entries must leave room for the
+// ballast, plus 1.5 times the free space at which RoomNone begins. So they never keep the catalog from changing.
 func (s Space) usable(d demand) int64 {
 	free := int64(s.Free) - int64(s.Owed)
 	if d.vital {

@@ -78,7 +78,7 @@ func Admit(gate Gate, bytes int) error {
 	return nil
 }
 
-// WithoutGaps ends run before the first gap in its direction. The result is empty if run
+// WithoutGaps shortens the scan so that it ends before the first gap in its direction. The result is empty if the scan
 // begins in a gap.
 func (run ScanRequest) WithoutGaps(gaps []replication.Gap) ScanRequest {
 	for _, g := range gaps {
@@ -108,7 +108,7 @@ type Scanner interface {
 	Close() error
 }
 
-// FirstPosition returns the position of the first entry of a scan, and closes it.
+// FirstPosition returns the position of the first entry of a scan, and closes the scan.
 func FirstPosition(scan Scanner) (at replication.Position, ok bool, err error) {
 	if ok = scan.Next(); ok {
 		at = scan.Entry().Position()

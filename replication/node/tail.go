@@ -21,8 +21,9 @@ func (c Copy) IsTail() bool {
 	return c.Key != c.Stream() && c.Damage == nil && len(c.Log.State.Config.Members) == 0
 }
 
-// copyTail returns the copy that keeps the entries in doubt of the write cut, and the writes that create that copy.
-// It returns no writes if there is no entry to keep. The disk calls it when all writes before cut have been applied.
+// copyTail is called for a write that cuts off entries in doubt. It returns the copy that keeps those entries, and the
+// writes that create that copy. It returns no writes if there is no entry to keep. The disk calls copyTail when all
+// earlier writes have been applied.
 func (n *Node) copyTail(cut *replication.Write) (Copy, []replication.Write, error) {
 	runs, err := n.readTail(cut)
 	if err != nil || len(runs) == 0 {
@@ -41,7 +42,8 @@ func (n *Node) copyTail(cut *replication.Write) (Copy, []replication.Write, erro
 	return Copy{Key: key, Log: log, Void: true}, writes, nil
 }
 
-// readTail returns the intact entries in doubt of cut, as ascending runs.
+// readTail returns the entries in doubt that the given write cuts off, as ascending runs. It leaves out damaged
+// entries.
 func (n *Node) readTail(cut *replication.Write) (runs []replication.ReadDone, err error) {
 	for to := cut.InDoubt; to > cut.Above; to-- {
 		run, err := n.readers.read(replication.Read{Stream: cut.Stream, From: cut.Above + 1, To: to, MaxBytes: math.MaxInt})

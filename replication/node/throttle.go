@@ -18,9 +18,9 @@ type Throttle struct {
 	Since replication.Time // when work for the current page began
 }
 
-// Wait pauses before the next page of a long scan. pressure is the result of Node.WritePressure, which Wait limits by
-// maxPauseRatio. headroom is the result of Node.Headroom, and the page and its pause together take at least that
-// long. Wait returns early when ctx ends.
+// Wait pauses before the next page of a long scan. The parameter pressure is the result of Node.WritePressure, which
+// Wait limits by maxPauseRatio. The parameter headroom is the result of Node.Headroom, and the page and its pause
+// together take at least that long. Wait returns early when ctx ends.
 func (c *Throttle) Wait(ctx context.Context, clock Clock, pressure, headroom time.Duration) {
 	worked := time.Duration(clock.Now() - c.Since)
 	if pause := max(min(pressure, maxPauseRatio*worked), headroom-worked); pause > 0 {

@@ -40,7 +40,7 @@ func (t *Trace) Durable(member replication.NodeID) replication.Time {
 // All is closed when every member has the append on its disk.
 func (t *Trace) All() <-chan struct{} { return t.all }
 
-// begin records that an append of n entries from first on was taken. Only the owner calls begin
+// begin records that an append of n entries, beginning with the entry id first, was taken. Only the owner calls begin
 // and observe.
 func (t *Trace) begin(now replication.Time, first replication.EntryID, n int) {
 	t.mu.Lock()

@@ -2,16 +2,16 @@ package node
 
 import "github.com/walle-log/walle/replication"
 
-// waiters holds the appends of one writer that wait for their reply, in a ring indexed by Ref.
-// Replies may come in any order; callers get them in the order in which the appends were added.
-// The shard's owner owns it.
+// The type waiters holds the appends of one writer that wait for their reply, in a ring indexed by Ref. Replies may
+// come in any order; callers get them in the order in which the appends were added. Only the shard's owner uses this
+// type.
 type waiters struct {
 	ring []waiter // its length is a power of two
 	head uint64   // Ref of the oldest waiter; Refs start at 1
 	next uint64   // Ref of the next waiter
 }
 
-// firstWaiters is the first length of a ring. Most writers never need more.
+// firstWaiters is the initial length of a ring. Most writers never need more.
 const firstWaiters = 2
 
 type waiter struct {

@@ -12,11 +12,14 @@ const (
 	// need besides their data.
 	groupOverhead = 256
 	entryOverhead = 128
-	// ownShare is the fraction of the window that a writer can use whatever the others hold: 32 KiB of 16 MiB.
+	// ownShare is the fraction of the window that a writer can use however much the other writers hold: 32 KiB of 16
+	// MiB.
 	ownShare = 512
-	// leastShare is the fraction of the window that each writer keeps however much it yields: 512 KiB of 16 MiB.
+	// leastShare is the fraction of the window that each writer keeps however much room it gives up to other writers:
+	// 512 KiB of 16 MiB.
 	leastShare = 32
-	// regain is how many bytes have to be committed before the writers get back one byte that they have yielded.
+	// The constant regain is how many bytes have to be committed before the writers get back one byte that they have
+	// yielded.
 	regain = 8
 	// stuckWindows is how many windows the stuck writers may hold together before further ones are shed.
 	stuckWindows = 4
@@ -53,8 +56,8 @@ type window struct {
 // inFlight is a writer's part of the window.
 type inFlight struct {
 	held int64
-	// stuck is replication.Writer.Stuck. Only the shard's owner changes it, so the owner may read it without the
-	// mutex.
+	// The field stuck mirrors replication.Writer.Stuck. Only the shard's owner changes it, so the owner may read it
+	// without the mutex.
 	stuck bool
 	next  int64         // the size of the last group that asked for room
 	room  chan struct{} // closed when there is room; nil while no caller waits
@@ -70,7 +73,7 @@ func sizeOfGroup(payloads [][]byte) int64 {
 	return size
 }
 
-// acquire takes size for f, if there is room.
+// acquire takes the given number of bytes from the window for f, if there is room.
 func (w *window) acquire(f *inFlight, size int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -121,7 +124,7 @@ func (w *window) yieldLocked() {
 	}
 }
 
-// release returns size from f to the window.
+// release gives the given number of f's bytes back to the window.
 func (w *window) release(f *inFlight, size int64) {
 	if size == 0 {
 		return
@@ -152,8 +155,8 @@ func (w *window) wakeLocked(f *inFlight) {
 	f.room = nil
 }
 
-// await waits until there is room for f. Another caller may take that room first. It returns
-// early when ctx ends or over is closed.
+// await waits until there is room for f. Another caller may take that room first. It returns early when ctx ends or
+// the channel over is closed.
 func (w *window) await(ctx context.Context, f *inFlight, over <-chan struct{}) {
 	w.mu.Lock()
 	if w.fitsLocked(f) {

@@ -11,12 +11,12 @@ import (
 // Idle maps each stream with unfinished work of some kind to the time for which that work has made no progress.
 type Idle map[replication.StreamID]time.Duration
 
-// Work is what a node has yet to finish.
+// Work describes what a node has yet to finish.
 type Work struct {
 	Claims  Idle // without the time spent waiting for other claims and their leases
 	Appends Idle
-	// Repairs lists the replicas with gaps. They share the links and the repair rate. So a replica that waits for its
-	// turn counts as making progress while any other one does.
+	// Repairs lists the replicas with gaps. All repairs share the links and the repair rate. So a replica that waits
+	// for its turn counts as making progress while any other one does.
 	Repairs Idle
 	// SinceRepair is the time since any repair has advanced, or since the node's start.
 	SinceRepair time.Duration
@@ -114,7 +114,8 @@ type writerWork struct {
 	served atomic.Bool
 	since  busySince // when the work last made progress; unset while there is nothing to do
 
-	// heldAt is when a replica last said that the claim has to wait, and heldFor is for how long.
+	// heldAt is when a replica last said that the claim has to wait, and heldFor is how long that wait was going to
+	// last.
 	heldAt  replication.Time
 	heldFor time.Duration
 }
@@ -133,9 +134,9 @@ func (k *writerWork) stepped(m *replication.Writer) {
 	}
 }
 
-// heard takes note of a replica's status while the claim self does not serve yet. A standby behind a serving writer
-// has nothing to do, so its idle time restarts. Behind another claim that does not serve either, the idle time only
-// pauses. Otherwise two claims that fail in turn would both look like standbys.
+// heard takes note of a replica's status while this writer's claim, whose id is the parameter self, does not serve
+// yet. A standby behind a serving writer has nothing to do, so its idle time restarts. Behind another claim that does
+// not serve either, the idle time only pauses. Otherwise two claims that fail in turn would both look like standbys.
 func (k *writerWork) heard(s replication.Status, self replication.ClaimID, now replication.Time) {
 	switch other := s.Claim != self; {
 	case s.Remaining == 0:

@@ -53,7 +53,7 @@ type Writer struct {
 	isReady     bool // ready is closed
 	lastCommand int  // the index of its last command in this round
 	over        bool
-	cause       replication.Cause // once over: why appends are refused
+	cause       replication.Cause // why appends are refused after the claim has ended
 	answered    bool              // in the round's list of writers with answers
 	trace       *Trace            // of the append that is traced now; mostly nil
 	kept        int               // bytes counted in Node.kept
@@ -65,11 +65,11 @@ type Writer struct {
 
 	place       *Place           // see ClaimRequest; may be nil
 	elected     func()           // see ClaimRequest; may be nil
-	electedTerm replication.Term // for which elected was called last
-	electedAt   replication.Time // when that was
+	electedTerm replication.Term // the term for which the function elected was last called
+	electedAt   replication.Time // when that call was made
 
 	moved   func()           // see Node.Claim
-	movedAt replication.Time // for which moved was called last
+	movedAt replication.Time // the time of the progress for which the function moved was last called
 }
 
 // WriterStatus is the state of a writer at the end of its owner's last round.
@@ -109,8 +109,8 @@ type AppendOptions struct {
 	Pause gather.Pause
 	// UseReserve is replication.Propose.UseReserve.
 	UseReserve bool
-	// Trace, if set, records the times of the append. It needs First. A writer traces one
-	// append at a time, the last one that asks for it.
+	// Trace, if set, records the times of the append. First must then be set too. A writer traces one append at a
+	// time, the last one that asks for it.
 	Trace *Trace
 	// Taken, if set, is called when the writer has put the group into its log: its ids and its term
 	// are fixed then. It is not called for a group that is refused, and must not block.
@@ -120,8 +120,8 @@ type AppendOptions struct {
 // ID identifies the claim.
 func (w *Writer) ID() replication.ClaimID { return w.id }
 
-// ElectionTime is how long a claim that has only promises must be counted by a node that asks who holds the stream.
-// See Writer.Known.
+// ElectionTime is how long a node that asks who holds a stream must also count the claims that have only received
+// promises so far. See Writer.Known.
 const ElectionTime = 500 * time.Millisecond
 
 // Known reports whether the claim began to serve soon after the last call of ClaimRequest.Elected. If so, every node
@@ -155,18 +155,18 @@ func (w *Writer) Lost() <-chan struct{} { return w.held.Done() }
 // AfterLost runs f in a goroutine of its own once Lost is closed.
 func (w *Writer) AfterLost(f func()) { context.AfterFunc(w.held, f) }
 
-// Err is nil until Lost is closed. Then it is a *ClaimError with CauseFenced and the claim that
-// fenced this one, or an error that wraps ErrClosed.
+// Err is nil until Lost is closed. After that, it is either a *ClaimError that has CauseFenced and names the claim
+// that fenced this one, or an error that wraps ErrClosed.
 func (w *Writer) Err() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.err
 }
 
-// Append appends payloads, one entry each, as one group after all earlier appends. It never
-// blocks. If it returns an error (ErrFull, ErrClosed), nothing is appended, and done is not
-// called. Otherwise done is called exactly once, in the order of the appends, by the goroutine
-// that owns the stream. It must not block, and may call Append. The writer keeps payloads.
+// Append appends payloads, one entry each, as one group after all earlier appends. It never blocks. If it returns an
+// error (ErrFull, ErrClosed), nothing is appended, and done is not called. Otherwise done is called exactly once, in
+// the order of the appends, by the goroutine that owns the stream. The function done must not block, and may call
+// Append. The writer keeps payloads.
 func (w *Writer) Append(payloads [][]byte, opts AppendOptions, done func(replication.Reply)) error {
 	size := sizeOfGroup(payloads)
 	if !w.window().acquire(&w.flight, size) {
@@ -206,7 +206,7 @@ func (w *Writer) TrimTo(first replication.EntryID) {
 	w.shard.inbox.putCommand(command{writer: w, kind: commandTrim, first: first})
 }
 
-// Renew starts to renew the lease. It does not wait for that: ValidUntil shows it.
+// Renew starts to renew the lease. It does not wait for the renewal, whose success shows in WriterStatus.ValidUntil.
 func (w *Writer) Renew() {
 	w.shard.inbox.putCommand(command{writer: w, kind: commandRenew})
 }

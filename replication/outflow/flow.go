@@ -32,12 +32,12 @@ type flow struct {
 	list
 	newest replication.Envelope // the last message with entries that was added
 	cut    int                  // how many bytes of the first message have left in pieces
-	// holed says that an Append was dropped, so the replica would refuse the later ones.
+	// The field holed says that an Append was dropped, so the replica would refuse the later ones.
 	holed bool
 }
 
-// take adds up to turn bytes of the flow to frame. If the first message is larger than both turn and uncut, take
-// sends a piece of it.
+// take moves up to one turn's worth of the flow's bytes into the frame. The parameter turn is that number of bytes. If
+// the first message is larger than both the parameters turn and uncut, take sends only a piece of that message.
 func (f *flow) take(frame *Frame, turn, uncut int) {
 	if first := f.first(); f.cut > 0 || first.size > max(turn, uncut) {
 		piece := Piece{Of: first.envelope.Msg, From: f.cut, To: min(f.cut+turn, first.size), Size: first.size}
@@ -79,7 +79,7 @@ func (f *flow) outdatedBy(m replication.Message) bool {
 	return false
 }
 
-// with returns an envelope like e for another message.
+// The function with returns a copy of envelope e that carries message m.
 func with(e replication.Envelope, m replication.Message) replication.Envelope {
 	e.Msg = m
 	return e

@@ -17,7 +17,7 @@ const (
 	queueDelay = 50 * time.Millisecond
 	// turnsPerWindow is the number of turns into which the window is divided.
 	turnsPerWindow = 4
-	// maxTurn limits a turn on a fast link. The usual batch of a writer fits in whole.
+	// maxTurn limits a turn on a fast link. The usual batch of a writer fits into one turn.
 	maxTurn = 2 << 20
 )
 

@@ -4,9 +4,9 @@
 // The transport pings every peer all the time. Neither a single stall nor a slow minority may stretch timeouts, since
 // those are the failures that timeouts exist for. So the gauge takes each peer's slowest round trip of each recent
 // second, and uses the second slowest of those. The pace is the round trip within which a majority of the nodes
+// answers.
 //
 // To test it: go test ./replication/pace
-// answers.
 package pace
 
 import (
@@ -21,7 +21,8 @@ import (
 const (
 	// memory is how long a round trip is remembered.
 	memory = 10 * time.Second
-	// slowest limits the pace. The transport gives up a connection that is only a little slower than this.
+	// The constant slowest limits the pace. The transport gives up a connection that is only a little slower than
+	// this.
 	slowest = 3 * time.Second
 )
 

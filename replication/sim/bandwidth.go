@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/replication/outflow"
 )
 
-// bandwidth makes a world in which bytes take time: its links have a bandwidth, and its disks a rate. Messages pass
-// through the queues of the real transport, and are lost only when a connection breaks. To save memory, the entries
-// stay small, and each of their bytes stands for many.
+// The type bandwidth makes a world in which bytes take time: its links have a bandwidth, and its disks a rate.
+// Messages pass through the queues of the real transport, and are lost only when a connection breaks. To save memory,
+// the entries stay small, and each of their bytes stands for many bytes.
 type bandwidth struct {
 	world    *world
 	scale    int     // how many bytes on a link or a disk one byte of an entry stands for
@@ -57,7 +57,7 @@ func newBandwidth(w *world) *bandwidth {
 		}
 	}
 
-	// Clients and faults act on the scale of these transfers.
+	// Scale the timing of clients and faults to the time that these transfers take.
 	x := &w.weights
 	x.limits = b.defaultLimits()
 	x.delayMax = logBetween(r, x.delayMax, 50*time.Millisecond)
@@ -74,13 +74,13 @@ func newBandwidth(w *world) *bandwidth {
 	return b
 }
 
-// defaultLimits returns the limits of a real node, to scale.
+// defaultLimits returns the limits of a real node, scaled down like the entries.
 func (b *bandwidth) defaultLimits() replication.Limits {
 	mib := 1 << 20 / b.scale
 	return replication.Limits{Window: 16 * mib, Keep: 32 * mib, Peer: 32 * mib, Batch: mib}
 }
 
-// sizeOf returns how many bytes entries stand for.
+// sizeOf returns how many simulated bytes the given entries stand for.
 func (b *bandwidth) sizeOf(entries []replication.Entry) (bytes int) {
 	for i := range entries {
 		bytes += entries[i].Size() * b.scale
@@ -100,7 +100,7 @@ func (b *bandwidth) writeTime(writes []replication.Write) (d time.Duration) {
 	return d
 }
 
-// readTime limits r to a batch, to scale, and returns how long the disk of h needs for it.
+// readTime limits the read r to one scaled-down batch, and returns how long the disk of h needs for that read.
 func (b *bandwidth) readTime(h *host, r *replication.Read) time.Duration {
 	if b == nil {
 		return 0
@@ -125,7 +125,7 @@ func (b *bandwidth) send(from, to *host, e replication.Envelope) {
 	b.flush(*lane)
 }
 
-// works reports whether c still carries frames.
+// The method works reports whether c still carries frames.
 func (b *bandwidth) works(c *connection) bool {
 	w, from, to := b.world, c.from.index, c.to.index
 	cut := w.link(from, to).cut > 0 || w.link(to, from).cut > 0

@@ -172,5 +172,5 @@ func (w *world) group() [][]byte {
 
 var filler = make([]byte, 1<<16)
 
-// outage chooses how long something stays broken.
+// The method outage chooses how long something stays broken.
 func (w *world) outage() time.Duration { return between(w.rand, 0, w.weights.outageMax) }

@@ -41,8 +41,8 @@ func ParseCrashPoint(s string) (p CrashPoint, err error) {
 	return p, fmt.Errorf("crash point %q: known are before, lost and kept", s)
 }
 
-// AtEveryWrite repeats the run o with a crash at each write of its fault phase, once for each kind of Crash. It
-// passes every result to the function each, and stops at the first failure.
+// AtEveryWrite repeats the run o with a crash at each write of its fault phase, once for each kind of Crash. It passes
+// every result to its function argument, and stops at the first failure.
 func AtEveryWrite(o Options, each func(Result)) {
 	o.Crash = CrashPoint{}
 	r := Run(o)
@@ -59,8 +59,8 @@ func AtEveryWrite(o Options, each func(Result)) {
 	}
 }
 
-// crashPoint reports whether the run's crash point is among writes, and returns the writes to
-// do before the crash.
+// crashPoint reports whether the run's crash point is among the given writes, and returns the writes to do before the
+// crash.
 func (h *host) crashPoint(writes []replication.Write) ([]replication.Write, bool) {
 	w := h.world
 	if w.healing != nil {

@@ -209,8 +209,8 @@ func (d *disk) damage(ids ...replication.EntryID) {
 	d.rotten = append(d.rotten, ids...)
 }
 
-// mend marks the given entries as readable again if they were read undamaged. That happens because Pebble also loses
-// the entries next to a damaged block, but only until the table is replaced.
+// mend marks the given entries as readable again if they were read undamaged. Entries can become readable because
+// Pebble also loses the entries next to a damaged block, but only until the table is replaced.
 func (d *disk) mend(entries []replication.Entry) {
 	for i := range entries {
 		if e := &entries[i]; d.isDamaged(e.ID) && same(e, d.visible.entry(e.ID)) {
@@ -228,8 +228,8 @@ func (m *image) stillDamaged(ids []replication.EntryID, w *replication.Write) []
 	})
 }
 
-// changed checks whether the machine has modified any of the next n writes after handing it over. It describes the
-// first such write, or returns "".
+// The method changed checks whether the machine has modified any of the next n writes after handing it over. It
+// describes the first such write, or returns "".
 func (d *disk) changed(n int) string {
 	for i := range d.given[:min(n, len(d.given))] {
 		if was, is := describe(&d.pending[i]), describe(&d.given[i]); was != is {
@@ -239,7 +239,7 @@ func (d *disk) changed(n int) string {
 	return ""
 }
 
-// wanted reports whether a write waits for a sync.
+// wanted reports whether a sync is wanted, because some write is waiting for one.
 func (d *disk) wanted() bool {
 	for i := range d.pending {
 		if !d.pending[i].Lazy {
@@ -361,7 +361,7 @@ func (w *world) readTime(h *host) time.Duration {
 	return t
 }
 
-// replaces reports whether a write that is not synced yet has entry id.
+// The method replaces reports whether a write that is not synced yet has entry id.
 func (d *disk) replaces(id replication.EntryID) bool {
 	return slices.ContainsFunc(d.pending, func(w replication.Write) bool {
 		return slices.ContainsFunc(w.Entries, func(e replication.Entry) bool { return e.ID == id })

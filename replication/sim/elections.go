@@ -71,7 +71,7 @@ func (e *elections) pass(d time.Duration) {
 	e.until(func() bool { return e.now() >= end })
 }
 
-// poll lets the programs act, and checks the promises.
+// poll lets the programs act, and checks the three promises of package tenure.
 func (e *elections) poll() {
 	for _, c := range e.candidates {
 		c.act()

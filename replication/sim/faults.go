@@ -104,7 +104,7 @@ func (w *world) injectFault() {
 	}
 }
 
-// outage crashes the host for d.
+// outage crashes the host, and keeps it down for the duration d.
 func (h *host) outage(d time.Duration) {
 	h.crash()
 	h.world.schedule(d, event{kind: eventRestart, host: int32(h.index), life: h.life})
@@ -153,7 +153,7 @@ func (w *world) partition(oneWay bool) {
 	}
 }
 
-// cut separates one side from the other, except for the links of spare.
+// cut separates one side from the other, except for the links of the host whose index is the parameter spare.
 func (w *world) cut(side []bool, spare int, oneWay bool) {
 	n := len(w.hosts)
 	back := oneWay && w.rand.IntN(2) == 0
@@ -289,7 +289,7 @@ func (w *world) intactElsewhere(h *host, e *replication.Entry) bool {
 	return slices.ContainsFunc(w.hosts, func(other *host) bool { return other != h && other.gives(e) })
 }
 
-// gives reports whether h has an intact, durable copy of e.
+// The method gives reports whether h has an intact, durable copy of e.
 func (h *host) gives(e *replication.Entry) bool {
 	d := &h.disk
 	o := d.durable.entry(e.ID)

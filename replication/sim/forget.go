@@ -32,8 +32,8 @@ type forgetter struct {
 }
 
 const (
-	// Seeds up to plainSeeds have a forgetter or bandwidth only on request. tools/mutants relies on the runs of those
-	// seeds.
+	// Seeds up to plainSeeds have a forgetter or bandwidth only if the Options ask for one. tools/mutants relies on
+	// the runs of those seeds.
 	plainSeeds = 20000
 	// sleepSteps is the longest absence of a sleeper.
 	sleepSteps = 1500
@@ -77,7 +77,7 @@ func (f *forgetter) enter(w *world) {
 
 func (f *forgetter) chance(p float64) bool { return f.rand.Float64() < p }
 
-// before may inject a fault just before the replica of h receives env.
+// The method before may inject a fault just before the replica of h receives env.
 func (f *forgetter) before(h *host, env replication.Envelope) {
 	if f.world.healing != nil {
 		return
@@ -143,7 +143,7 @@ func (f *forgetter) wake() {
 	}
 }
 
-// waits reports whether there is a sleeper. A change of members is not taken back then.
+// The method waits reports whether there is a sleeper. While there is a sleeper, no change of members is taken back.
 func (f *forgetter) waits() bool { return f != nil && f.sleeper != nil }
 
 // kept returns how many terms of a Begin's history a replica has to keep; 0 for all.
@@ -232,7 +232,7 @@ func (f *forgetter) maybeTrim(h *host, from replication.NodeID, m replication.Be
 	h.stepReplica(replication.Received{Envelope: env})
 }
 
-// maybeStall ends all claims, if m is about to leave the log of h at a base that its history does not cover.
+// maybeStall ends all claims, if m is about to leave the log of h at a base that the log's history does not cover.
 func (f *forgetter) maybeStall(h *host, m replication.Begin) {
 	w := f.world
 	bare := m.Base.ID > h.replica.Tail().ID && m.History.TermAt(m.Base.ID) == 0
@@ -261,7 +261,7 @@ func (f *forgetter) maybeStall(h *host, m replication.Begin) {
 	f.wake()
 }
 
-// postpones reports whether e has to wait for the end of a stall.
+// The method postpones reports whether e has to wait for the end of a stall.
 func (f *forgetter) postpones(e *event) bool {
 	if f == nil || f.world.now >= f.stalled {
 		return false

@@ -110,7 +110,7 @@ func (g *healing) breakMinority() {
 	}
 }
 
-// spare is how many members are not needed for a majority.
+// spare returns how many members are not needed for a majority.
 func (w *world) spare() int {
 	if w.mover != nil { // it may still change them
 		return 0
@@ -144,7 +144,7 @@ func (g *healing) look() {
 	}
 }
 
-// pause is the time between two looks. Each may cost steps, and healing takes minutes where bytes take time.
+// pause is the time between two looks. Each look may cost steps, and in a world with bandwidth, healing takes minutes.
 func (g *healing) pause() time.Duration {
 	if g.world.bandwidth != nil {
 		return 40 * healLook
@@ -184,7 +184,7 @@ func (g *healing) late(within time.Duration) bool {
 	return g.world.now-max(g.since, g.world.bandwidth.progressAt()) > instant(within)
 }
 
-// alone waits until the replicas have repaired themselves as far as they can without a writer.
+// The method alone waits until the replicas have repaired themselves as far as they can without a writer.
 func (g *healing) alone() {
 	w := g.world
 	missing, committed := "", replication.EntryID(0)
@@ -292,8 +292,8 @@ func (g *healing) makeRoom() {
 	}
 }
 
-// append waits until the proposals are applied. A writer of the fault phase may take the stream
-// over before that. Then the claim starts again, and only restartLimit gives it more time.
+// append waits until the proposals are applied. A writer of the fault phase may take the stream over before then. Then
+// the claim starts again, and only restartLimit gives it more time.
 func (g *healing) append() {
 	w := g.world
 	applied := 0
@@ -345,7 +345,7 @@ func (g *healing) converge() {
 	}
 }
 
-// differences says how replicas still differ, or "".
+// differences describes how the replicas still differ. It returns "" if they are equal.
 func (w *world) differences() string {
 	if w.config.Old != nil {
 		return fmt.Sprintf("the members still change: %v", w.config)

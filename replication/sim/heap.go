@@ -51,7 +51,7 @@ type eventQueue struct {
 	order uint64
 }
 
-// key orders events: the earliest first; at the same time, the one scheduled first.
+// A key orders events: the earliest first; at the same time, the one scheduled first.
 type key struct {
 	at    instant
 	order uint64

@@ -40,7 +40,7 @@ type host struct {
 	reads    []replication.Read
 	out      replication.Output
 	ticks    int     // number of ticks since the clock last moved
-	ticked   instant // time of these ticks
+	ticked   instant // the instant at which those ticks happened
 }
 
 // now is the host's monotonic clock.
@@ -153,7 +153,7 @@ func (h *host) crash() {
 	h.deferred, h.reads = h.deferred[:0], h.reads[:0]
 }
 
-// pause stops the process until resume. No event reaches it.
+// pause stops the process until the method resume is called. No event reaches it.
 func (h *host) pause(d time.Duration) {
 	w := h.world
 	if !h.up || h.paused {
@@ -510,7 +510,7 @@ func (h *host) tick(e *event) {
 	}
 }
 
-// rests counts a tick. It fails the run, and returns false, if there are too many ticks at one instant.
+// The method rests counts a tick. It fails the run, and returns false, if there are too many ticks at one instant.
 func (h *host) rests() bool {
 	if h.ticked != h.world.now {
 		h.ticked, h.ticks = h.world.now, 0

@@ -7,15 +7,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// leases checks, on the true time of the world, that no writer trusts its lease while a later
-// writer serves. A program's later attempt may serve, but other programs still may not.
+// The type leases checks, on the true time of the world, that no writer trusts its lease while a later writer serves.
+// A program's later attempt may serve, while an earlier attempt still trusts its lease, but other programs may not.
 type leases struct {
 	world *world
 	begun []beginning      // in the order of terms
 	past  replication.Term // all leases up to this term have ended, as a Release said
 }
 
-// beginning is when a claim began to serve at a term.
+// A value of type beginning records when a claim began to serve at a term.
 type beginning struct {
 	session *session
 	term    replication.Term

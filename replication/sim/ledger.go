@@ -11,7 +11,7 @@ import (
 // ledger is what the world knows to be true of the stream.
 type ledger struct {
 	world     *world
-	committed []truth    // entries 1.. that some machine knows to be committed
+	committed []truth    // the entries, from entry 1 on, that some machine knows to be committed
 	proposals []proposal // all proposals ever made; a payload contains its index
 	logs      map[point]replication.Chain
 	acked     replication.EntryID // the last entry that a client knows to be applied
@@ -38,10 +38,10 @@ type truth struct {
 	end      bool // whether it ends its group
 }
 
-// frontier is the last entry that some machine knows to be committed.
+// frontier returns the last entry that some machine knows to be committed.
 func (l *ledger) frontier() replication.EntryID { return replication.EntryID(len(l.committed)) }
 
-// before is the last committed entry of a term before t.
+// The method before returns the last committed entry whose term is lower than t.
 func (l *ledger) before(t replication.Term) replication.EntryID {
 	n := len(l.committed)
 	for n > 0 && l.committed[n-1].term >= t {
@@ -62,7 +62,7 @@ func (l *ledger) chain(id replication.EntryID) replication.Chain {
 type proposal struct {
 	payloads [][]byte
 	first    replication.EntryID // the id it asked for; 0 for any
-	term     replication.Term    // the term it asked for, likewise
+	term     replication.Term    // the term it asked for; 0 for any
 	at       int64               // the AppendedAt that its client expects
 	deadline instant             // when it must be answered; 0 for none
 	replied  bool                // whether the client has a reply
@@ -72,7 +72,7 @@ type proposal struct {
 	lost     bool                // it was committed, and only members that are lost for good had it
 }
 
-// payload makes the bytes of entry i of n of proposal p.
+// payload makes the bytes of entry i of proposal p, which has n entries.
 func payload(p, i, n int, filler []byte) []byte {
 	b := make([]byte, 6, 6+len(filler))
 	binary.LittleEndian.PutUint32(b, uint32(p))
@@ -93,8 +93,8 @@ func (l *ledger) proposalOf(e *replication.Entry) (p, i int, ok bool) {
 	return p, i, true
 }
 
-// learn records that the machine named by knows, in term t, that every entry up to id is committed. If that is news,
-// a majority must hold exactly this log durably.
+// learn records that a machine knows, in term t, that every entry up to id is committed. The parameter by names that
+// machine. If that is news, a majority must hold exactly this log durably.
 func (l *ledger) learn(id replication.EntryID, t replication.Term, by string) {
 	w := l.world
 	for l.frontier() < id && w.failure == nil {

@@ -79,7 +79,8 @@ func (m *mover) decide(c replication.Configuration) {
 	clear(m.reports)
 }
 
-// newMembers replaces one member, or chooses any others.
+// newMembers returns the next set of members. It either replaces one of the present members, or chooses a random set
+// of hosts.
 func (m *mover) newMembers() []replication.NodeID {
 	w := m.world
 	any := func() replication.NodeID {
@@ -117,7 +118,7 @@ func (m *mover) ask() {
 	}
 }
 
-// answer takes a Status that answers the last question; false if it does not.
+// answer handles a Status that answers the last question. It returns false if env is not such an answer.
 func (m *mover) answer(env replication.Envelope) bool {
 	status, ok := env.Msg.(replication.Status)
 	if m == nil || !ok || env.Claim != m.claim {

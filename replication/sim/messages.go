@@ -73,7 +73,7 @@ func (h *host) checkSend(env *replication.Envelope) {
 	}
 }
 
-// checkPromise: a promise, and the log that it describes, are durable before the answer.
+// checkPromise checks that a promise, and the log that it describes, are durable before the answer.
 func (h *host) checkPromise(claim replication.ClaimID, m *replication.Promise) {
 	w, d := h.world, &h.disk.durable
 	if d.state.Promised != m.Term || d.state.Claim != claim {
@@ -89,8 +89,8 @@ func (h *host) checkPromise(claim replication.ClaimID, m *replication.Promise) {
 	}
 }
 
-// checkFetched: entries in the answer are in the log, entries denied are not, and a request
-// without a term gets only committed entries.
+// checkFetched checks that the entries in an answer are in the log, and that the entries which the answer denies are
+// not. It also checks that a request without a term gets only committed entries.
 func (h *host) checkFetched(env *replication.Envelope, m *replication.Fetched) {
 	w, now := h.world, &h.disk.visible
 	switch m.Answer {
@@ -120,7 +120,7 @@ func (h *host) checkFetched(env *replication.Envelope, m *replication.Fetched) {
 	}
 }
 
-// checkAppend: groups are not split, the commit is right, and a term has one writer.
+// checkAppend checks that groups are not split, that the commit is right, and that a term has one writer.
 func (h *host) checkAppend(env *replication.Envelope, m *replication.Append) {
 	w := h.world
 	w.ledger.holdsTerm(m.Term, env.Claim)

@@ -16,7 +16,7 @@ type minority struct {
 	mends []func()
 }
 
-// lastingFaults are the ways in which a member stays broken. Each returns its repair.
+// lastingFaults are the ways in which a member stays broken. Each fault returns a function that repairs it.
 var lastingFaults = [...]struct {
 	name   string
 	strike func(*host) (mend func())
@@ -75,7 +75,7 @@ func (h *host) cutOneLink() (mend func()) {
 	return h.world.cutLinks(func(from, to *host) bool { return (from == h && to == next) || (from == next && to == h) })
 }
 
-// hangDisk lets no sync or read of h end.
+// hangDisk makes the disk of h hang, so that none of its syncs or reads finishes.
 func (h *host) hangDisk() (mend func()) {
 	h.hung = true
 	return func() { h.hung = false }

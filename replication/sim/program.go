@@ -39,7 +39,7 @@ func (w *world) newProgram(client int) *program {
 	}
 }
 
-// claim sends the next attempt, and returns its session; nil if it hangs.
+// claim sends the next attempt, and returns its session. It returns nil if the attempt hangs.
 func (p *program) claim(h *host, mode replication.ClaimMode, lease time.Duration) *session {
 	if p.lease > 0 && p.rand.IntN(8) != 0 {
 		lease = p.lease
@@ -63,7 +63,7 @@ func (p *program) begin(h *host, a hungAttempt) *session {
 	return s
 }
 
-// giveUp ends the program's trust in the leases of all attempts up to a.
+// giveUp ends the program's trust in the leases of all attempts up to and including attempt a.
 func (p *program) giveUp(a replication.Attempt) {
 	for _, s := range p.sessions {
 		s.closed = s.closed || !s.attempt.Succeeds(a)

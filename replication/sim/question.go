@@ -37,7 +37,7 @@ func (w *world) askTrim(h *host) {
 	w.askTrimTo(h, replication.EntryID(w.rand.Uint64N(uint64(w.ledger.frontier())+2))+1)
 }
 
-// askTrimTo asks all members, from h, to drop the entries below first.
+// askTrimTo sends a request from h to all members to drop the entries below the entry id first.
 func (w *world) askTrimTo(h *host, first replication.EntryID) {
 	w.nonce++
 	claim := replication.ClaimID{Node: h.id, Nonce: w.nonce}
@@ -47,7 +47,7 @@ func (w *world) askTrimTo(h *host, first replication.EntryID) {
 	}
 }
 
-// answer takes a Status for a question; false if it belongs to none.
+// answer handles a Status that answers one of the questions. It returns false if env answers none of them.
 func (w *world) answer(env replication.Envelope) bool {
 	status, ok := env.Msg.(replication.Status)
 	for i := range w.questions {

@@ -57,8 +57,8 @@ func (w *world) appendOnce(h *host) {
 	}
 }
 
-// within runs the world until the function happened returns true, but for at most d. It reports whether that has
-// happened.
+// within runs the world until the given function returns true, but for at most the duration d. It reports whether the
+// function has returned true.
 func (w *world) within(d time.Duration, happened func() bool) bool {
 	end := w.now + instant(d)
 	w.scheduleAt(end, event{kind: eventResume}) // it does nothing, since the host is not paused

@@ -10,8 +10,8 @@ import (
 // loss is a majority that is about to be lost for good.
 type loss struct {
 	survivors []replication.NodeID
-	after     replication.EntryID // the loss waits until this entry is committed,
-	by        instant             // but not longer than this
+	after     replication.EntryID // the loss waits until this entry is committed
+	by        instant             // the loss happens at this time even if that entry is not committed
 }
 
 // idleMax is how long the stream may have no client after a recovery. It is also how long a lost host that has come
@@ -88,7 +88,7 @@ func (m *mover) chooseSurvivors() {
 	}
 }
 
-// suffices reports whether the stream can go on with the host's replica.
+// The method suffices reports whether the stream can go on with the host's replica.
 func (h *host) suffices() bool {
 	state := &h.disk.durable.state
 	switch {
@@ -97,12 +97,13 @@ func (h *host) suffices() bool {
 	case len(state.Gaps) > 0: // a gap that no member can fill stays until it is trimmed: see testdata/members/survivor
 		return false
 	}
-	// If it is alone or new, an earlier writer may still commit its whole log there.
+	// If the replica is a sole member or a new one, an earlier writer may still commit the writer's whole log on that
+	// replica.
 	return len(state.Config.Nodes()) > 1
 }
 
-// recover lets the stream go on with survivors. All other replicas are void: the ledger does not count them any more. Some are
-// gone, and the others come back with their hosts.
+// recover lets the stream go on with survivors. All other replicas are void: the ledger does not count them any more.
+// Some void replicas are gone for good, and the other void replicas come back with their hosts.
 func (m *mover) recover(survivors []replication.NodeID) {
 	w := m.world
 	for _, s := range w.sessions {
@@ -176,8 +177,8 @@ func (h *host) discard() {
 	h.void = false
 }
 
-// serves reports whether clients can use the host. A host that starts makes clients wait until it knows the catalog,
-// and so knows of every recovery.
+// The method serves reports whether clients can use the host. A host that starts makes clients wait until it knows the
+// catalog, and so knows of every recovery.
 func (h *host) serves() bool {
 	return h.up && !h.paused && h.known.Recovered == h.world.config.Recovered
 }

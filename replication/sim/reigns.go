@@ -8,15 +8,15 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// reigns checks the lists of reigns against what the clients have seen. A recovery may lose any reign, so the checks
-// end at the first recovery.
+// The type reigns checks the lists of reigns against what the clients have seen. A recovery may lose any reign, so the
+// checks end at the first recovery.
 type reigns struct {
 	world   *world
 	checked replication.Term // the last term whose Begin was checked
 }
 
-// listingOf returns the Listing of a claim. Some claims have none, like those of a node. The address names the program,
-// and is long, so that lists fill up.
+// listingOf returns the Listing of a claim. Some claims have none, like the claims that a node makes for itself. The
+// address names the program, and is long, so that lists fill up.
 func listingOf(claim replication.ClaimID, attempt replication.Attempt) *replication.Listing {
 	if claim.Nonce%5 == 0 {
 		return nil
@@ -54,10 +54,11 @@ func (rs *reigns) began(term replication.Term) {
 	}
 }
 
-// check fails unless a list has the recent claims that have served at terms up to last, and says only what is true.
+// check fails the run unless a list of reigns says only what is true, and has the recent claims that have served.
+// Claims with a term above the parameter last need not be listed.
 func (rs *reigns) check(whose string, list []replication.Reign, last replication.Term) {
 	w := rs.world
-	const full = replication.ReignsMax / 200 // reigns
+	const full = replication.ReignsMax / 200 // a list with this many reigns may be full
 	for _, b := range slices.Backward(w.leases.begun) {
 		if b.term > last || b.session.listing == nil {
 			continue
@@ -84,7 +85,8 @@ func (rs *reigns) check(whose string, list []replication.Reign, last replication
 	}
 }
 
-// beginsAt reports whether the first entry of a reign agrees with the committed entries, once a later one is committed.
+// beginsAt reports whether the first entry of a reign agrees with the committed entries, once a later entry is
+// committed.
 func (rs *reigns) beginsAt(r replication.Reign) bool {
 	l := &rs.world.ledger
 	before := l.before(r.FirstTerm)

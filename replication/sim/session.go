@@ -78,7 +78,7 @@ func (w *world) openClaim(h *host, cfg replication.WriterConfig) *session {
 	return s
 }
 
-// session returns the session of a claim.
+// session returns the session that has made claim c.
 func (w *world) session(c replication.ClaimID) *session {
 	if h := w.host(c.Node); h != nil {
 		return h.session(c)
@@ -92,7 +92,7 @@ func (s *session) alive() bool { return s.writer != nil }
 // serving reports whether the session can propose.
 func (s *session) serving() bool { return s.alive() && s.phase == replication.Serving }
 
-// lost ends a session. If its host has crashed, the outcome of its proposals stays unknown.
+// The method lost ends a session. If its host has crashed, the outcome of its proposals stays unknown.
 func (s *session) lost() {
 	s.writer = nil
 	s.timer.armed = false

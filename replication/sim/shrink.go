@@ -3,9 +3,9 @@ package sim
 // shrinkTries is how many seeds Shrink tries for each kind of fault.
 const shrinkTries = 300
 
-// Shrink looks for a simpler run that fails by the same checker as o: with fewer kinds of
-// faults, three nodes, and fewer steps. Leaving out a fault changes everything that follows in
-// a run, so Shrink tries the next seeds.
+// Shrink looks for a simpler run that fails the same check as the run o does. A simpler run has fewer kinds of faults,
+// three nodes, and fewer steps. Leaving out a fault changes everything that follows in a run, so Shrink tries the next
+// seeds.
 func Shrink(o Options) Options {
 	f := Run(o).Failure
 	if f == nil {
@@ -28,8 +28,9 @@ func Shrink(o Options) Options {
 	return best
 }
 
-// shorter tries o and the seeds after it. It returns the run that fails by c after the fewest
-// steps, at most maxStep; or best, if there is none.
+// shorter tries the run o, and the runs of the seeds after it. It returns the run that fails the checker c after the
+// fewest steps, provided that the run takes at most maxStep steps. If there is no such run, it returns the parameter
+// best.
 func shorter(best, o Options, c Checker, maxStep int) (Options, int) {
 	first := o.Seed
 	for seed := first; seed < first+shrinkTries; seed++ {

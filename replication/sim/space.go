@@ -51,7 +51,7 @@ func (h *host) nearlyFull() bool {
 	return h.used() > h.room.high
 }
 
-// overflows reports whether wr does not fit on the disk.
+// The method overflows reports whether wr does not fit on the disk.
 func (h *host) overflows(wr *replication.Write) bool {
 	size := entryBytes(wr.Entries)
 	return size > 0 && h.used() > h.room.hard-size
@@ -103,8 +103,8 @@ func (h *host) lookAtSpace() {
 	h.stepReplica(replication.Space{Low: low})
 }
 
-// grew checks that a nearly full disk takes only entries that were on their way, and those that
-// claims put back.
+// The method grew checks that a nearly full disk takes only entries that were on their way, and those that claims put
+// back.
 func (h *host) grew(wr *replication.Write) {
 	w, r := h.world, &h.room
 	if !r.low || h.isPiece(wr) { // a piece of a gap that was requested before
@@ -153,8 +153,8 @@ func (s *session) noteSpace(from *host, m *replication.Appended) {
 // than a writer's patience, even with the fastest clock.
 const spareFor = instant(900 * time.Millisecond)
 
-// checkSpared: a replica with a nearly full disk is sent only what a claim must put back, as
-// long as a majority has room and answers.
+// checkSpared checks that a replica with a nearly full disk is sent only what a claim must put back, as long as a
+// majority has room and answers.
 func (s *session) checkSpared(env *replication.Envelope, m *replication.Append) {
 	w := s.world
 	if w.mover != nil { // the writer's configuration may be any of the last ones
@@ -169,8 +169,7 @@ func (s *session) checkSpared(env *replication.Envelope, m *replication.Append) 
 	}
 }
 
-// checkNoSpace: a writer refuses a group for lack of space only if a replica has reported a
-// full disk.
+// checkNoSpace checks that a writer refuses a group for lack of space only if a replica has reported a full disk.
 func (s *session) checkNoSpace(p int) {
 	for _, t := range s.reports {
 		if t.full {
@@ -191,7 +190,7 @@ func (h *host) fill() {
 	h.watchSpace()
 }
 
-// spaceHealing is how full disks get room when faults end.
+// spaceHealing says in which way the disks that are full get room when the faults end.
 type spaceHealing uint8
 
 const (
@@ -200,7 +199,7 @@ const (
 	spaceMost                     // a majority has room; the others get it after appends have succeeded
 )
 
-// healSpace chooses how full disks get room during healing, and sets that up.
+// healSpace chooses the way in which the disks that are full get room during healing, and sets that up.
 func (w *world) healSpace() spaceHealing {
 	how := spaceAll
 	if w.weights.capacity > 0 {

@@ -29,10 +29,9 @@ type Storage interface {
 	Repair() bool
 	// Damage changes the stored bytes of an entry.
 	Damage(id replication.EntryID) error
-	// Crash ends the process, and opens what the disk has kept. seq is the last surviving write
-	// since the previous crash, 0 if none. If mayLose is not nil, the crash may also damage
-	// entries for which it returns true; lost lists them. An error means that the disk holds
-	// something that was not written.
+	// Crash ends the process, and opens what the disk has kept. seq is the last surviving write since the previous
+	// crash, 0 if none. If mayLose is not nil, the crash may also damage entries for which it returns true; the result
+	// lost lists those entries. An error means that the disk holds something that was not written.
 	Crash(mayLose func(replication.EntryID) bool) (seq uint64, lost []replication.EntryID, err error)
 	Close() error
 }
@@ -196,7 +195,7 @@ func (h *host) nearDamage(from, to replication.EntryID) bool {
 	return slices.ContainsFunc(h.disk.damaged, func(id replication.EntryID) bool { return from <= id+1 && id <= to+1 })
 }
 
-// prevOf is the position before the first of entries.
+// prevOf returns the position that precedes the first of the given entries.
 func prevOf(m *image, entries []replication.Entry) replication.Position {
 	p, _, _ := m.position(entries[0].ID - 1)
 	return p

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// trace keeps the last lines of a run's log, or writes out all of them. Callers check the field on first, so that
-// nothing is formatted while tracing is off.
+// trace keeps the last lines of a run's log, or writes out all of them. Callers first check the field named on, so
+// that nothing is formatted while tracing is off.
 type trace struct {
 	on   bool
 	out  io.Writer

@@ -23,8 +23,8 @@ type delivery struct {
 	entry replication.Chain
 }
 
-// count checks that the bytes sent stay within a small multiple of the bytes needed. It is called for each piece of
-// a message; last says that the message is complete.
+// count checks that the bytes sent stay within a small multiple of the bytes needed. It is called for each piece of a
+// message; the parameter last says that the message is complete.
 func (b *bandwidth) count(to *host, e *replication.Envelope, last bool) {
 	w, t := b.world, &b.traffic
 	if t.got == nil {
@@ -57,7 +57,7 @@ func (b *bandwidth) progressAt() instant {
 	return b.traffic.usefulAt
 }
 
-// postponed returns the deadline of a proposal, given that its time may have begun again with the last Underway.
+// postponed returns the deadline of a proposal, given that its timeout may have restarted with the last Underway.
 func (b *bandwidth) postponed(deadline instant) instant {
 	if b == nil {
 		return deadline

@@ -144,8 +144,8 @@ func (w *weights) often(r *rand.Rand, lo, hi time.Duration) float64 {
 	return min(0.5, float64(w.pace)/float64(logBetween(r, lo, hi)))
 }
 
-// aims are the messages at which an aimed fault may happen. Those of a claim are more frequent
-// than the others.
+// aims lists the kinds of messages at which an aimed fault may happen. The messages of a claim are chosen more often
+// than other kinds.
 var aims = [...]message{messageStatus, messagePrepare, messagePrepare, messagePromise, messagePromise, messageBegin, messageBegin, messageFetch,
 	messageFetched, messageAppend, messageAppended, messageRelease, messageReleased, messageRefused, messageTrim}
 

@@ -71,7 +71,7 @@ func newWorld(o Options) *world {
 	if o.Storage != nil && r.IntN(2) == 0 { // more than a block of a table
 		w.weights.payloadMax += r.IntN(2000)
 	}
-	if o.Seed%16 == 5 && w.weights.on&FaultDelay != 0 { // the nodes take themselves for slow
+	if o.Seed%16 == 5 && w.weights.on&FaultDelay != 0 { // the nodes believe that they are slow
 		w.weights.trip = 2 * replication.UsualTrip
 	}
 	n := members + r.IntN(2) // sometimes one node without a replica, for writers only
@@ -127,7 +127,7 @@ func (w *world) startHosts() {
 	}
 }
 
-// after calls f after d.
+// The method after schedules a call of f for when the duration d has passed.
 func (w *world) after(d time.Duration, f func()) {
 	w.schedule(d, event{kind: eventFrame, host: -1, arrived: f})
 }
@@ -142,7 +142,7 @@ func (w *world) scheduleAt(at instant, e event) {
 	w.events.push(e)
 }
 
-// run handles events until steps machine steps are done, the run has failed, or done returns
+// run handles events until the given number of machine steps is done, the run has failed, or the function done returns
 // true.
 func (w *world) run(steps int, done func() bool) {
 	for w.failure == nil && w.step < steps && !done() {

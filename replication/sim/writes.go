@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// seen is what a replica last said about itself.
+// The type seen holds what a replica last said about itself.
 type seen struct {
 	commit replication.EntryID
 }
@@ -89,7 +89,8 @@ func (h *host) checkState(was, next *replication.State) {
 	h.checkGaps(was, next)
 }
 
-// forgotten records that a replica was the first to forget the terms below an entry, and the members that it knew.
+// A value of type forgotten records that a replica was the first to forget the terms below an entry, and which members
+// the replica knew then.
 type forgotten struct {
 	below  replication.EntryID
 	config replication.Configuration
@@ -223,8 +224,8 @@ func (h *host) checkTail(wr *replication.Write) {
 	}
 }
 
-// checkPending: a replica holds in memory what is not durable yet. That is limited to what a
-// writer sends before it gets an answer, and a few pieces of a gap.
+// checkPending checks how much a replica holds in memory. A replica holds whatever is not durable yet. That must be
+// limited to what a writer sends before it gets an answer, plus a few pieces of a gap.
 func (h *host) checkPending() {
 	w, bytes, others := h.world, 0, 0
 	for i := range h.disk.pending {

@@ -54,7 +54,7 @@ func NewWatch(now, lease, step time.Duration) *Watch {
 // Writer returns the program that leads; 0 if none does.
 func (w *Watch) Writer() int { return w.writer }
 
-// Leads records that a claim or a renewal has told a program that it leads until validUntil.
+// Leads records that a program has been told, in the answer to a claim or a renewal, that it leads until validUntil.
 func (w *Watch) Leads(now time.Duration, program int, validUntil time.Duration) {
 	if w.Check(now) != nil || program == w.former {
 		return
@@ -84,7 +84,7 @@ func (w *Watch) Depose(now time.Duration, cause Cause) {
 	}
 }
 
-// Prolong records a member's restart or a new configuration, either of which may begin the last lease again.
+// Prolong records a member's restart or a new configuration, either of which may restart the last lease.
 func (w *Watch) Prolong(now time.Duration) { w.freeAt = max(w.freeAt, now+w.lease) }
 
 // Check returns the first promise that was broken up to now.

@@ -39,7 +39,8 @@ func (m *Mismatches) known(at place) error {
 	return nil
 }
 
-// Remember starts to remember damaged blocks, so that each is read only once. That ends when forget is called.
+// Remember starts to remember damaged blocks, so that each is read only once. That ends when the returned function is
+// called.
 func (m *Mismatches) Remember() (forget func()) {
 	m.loading.Store(true)
 	return func() {

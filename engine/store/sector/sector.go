@@ -48,8 +48,8 @@ func New(fs vfs.FS, probe string, log *slog.Logger) *FS {
 // isIOError reports whether err is how a device or a file system says that it cannot return what was written.
 func isIOError(err error) bool { return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) }
 
-// judge decides whether the I/O error of a read is a bad sector. It calls again to repeat the read, and returns nil
-// if a repetition succeeds.
+// judge decides whether the I/O error of a read is a bad sector. It repeats the read by calling its function argument,
+// and returns nil if a repetition succeeds.
 func (fs *FS) judge(at place, err error, again func() error) error {
 	if !fs.isBad(at) { // a disk may take seconds for each try
 		for _, pause := range pauses {
@@ -71,7 +71,7 @@ func (fs *FS) judge(at place, err error, again func() error) error {
 	return fmt.Errorf("bad sector after byte %d: %v: %w", at.offset, err, pebble.ErrCorruption)
 }
 
-// diskAnswers reads the probe from the device.
+// diskAnswers reads the probe file from the device.
 func (fs *FS) diskAnswers() bool {
 	file, err := fs.FS.Open(fs.probe)
 	if err != nil {

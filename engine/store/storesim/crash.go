@@ -135,7 +135,7 @@ func (s *Storage) count() (int, error) {
 	return n, nil
 }
 
-// survive continues with the first n batches.
+// survive makes the simulation continue with only the first n batches, which have survived a crash.
 func (s *Storage) survive(n int) {
 	s.stats.Kept.Add(uint64(n - s.synced))
 	s.stats.Lost.Add(uint64(s.applied - n))
@@ -208,8 +208,8 @@ const (
 
 const sector = 512
 
-// apply returns what a crash leaves of a file whose synced content is before and whose
-// unsynced content is after.
+// apply returns what a crash leaves of a file. The parameter before is the file's synced content, and the parameter
+// after is its content with the unsynced writes.
 func (t tear) apply(before, after []byte, r *rand.Rand) []byte {
 	out := slices.Clone(before)
 	for len(out) < len(after) {

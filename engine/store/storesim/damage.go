@@ -84,8 +84,8 @@ func (s *Storage) changeByte() bool {
 	return true
 }
 
-// lost returns the entries in before that cannot be read any more. ok is false if one of them must not be lost, or if
-// anything other than entries was lost.
+// lost returns the entries of the list before that cannot be read any more. ok is false if one of them must not be
+// lost, or if anything other than entries was lost.
 func (s *Storage) lost(before []replication.Entry, mayLose func(replication.EntryID) bool) (lost []replication.EntryID, ok bool) {
 	if _, ok, err := s.store.Load(stream); err != nil || !ok {
 		return nil, false

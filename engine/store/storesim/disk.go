@@ -46,7 +46,7 @@ func (d *disk) inject(op errorfs.Op) error {
 	return nil
 }
 
-// fail makes the next operation fail that f selects.
+// fail injects a failure into the next operation that f selects.
 func (d *disk) fail(f fault) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -27,7 +27,7 @@ type Storage struct {
 	stats *Stats
 
 	// These fields count batches from the very first one. After a crash, the store must hold the content of the first
-	// n batches, for some n between synced and applied.
+	// n batches, for some n between the fields synced and applied.
 	applied int
 	synced  int
 	opened  int      // the count when the store was opened
@@ -38,8 +38,8 @@ type Storage struct {
 
 var _ sim.Storage = (*Storage)(nil)
 
-// Open makes a new, empty storage for a node of the world with the given seed, and counts
-// its events in s. It is for sim.Options.
+// Open makes a new, empty storage for a node of the world with the given seed, and counts its events in s. It is meant
+// to be used as sim.Options.Storage.
 func (s *Stats) Open(node replication.NodeID, seed uint64) (sim.Storage, error) {
 	n := &Storage{
 		rand:      rand.New(rand.NewPCG(seed, uint64(node))),
@@ -81,7 +81,7 @@ func (s *Storage) Apply(writes []replication.Write) error {
 	return errors.Join(err, s.disk.failure())
 }
 
-// apply applies a batch and, with sync, waits for it.
+// apply applies a batch and, if sync is true, waits until the batch is durable.
 func (s *Storage) apply(batch []replication.Write, sync bool) error {
 	p, err := s.store.Apply(batch, sync)
 	if err != nil || !sync {

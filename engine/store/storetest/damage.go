@@ -18,8 +18,8 @@ func Damage(fs vfs.FS, dir string, victim []byte) error {
 	return findVictim(fs, dir, victim, func(path, _ string, at int) error { return flipBit(fs, path, at) })
 }
 
-// DamageKey is like Damage for a victim in a blob file, but damages the first block of the table that was flushed with
-// that file.
+// DamageKey is like Damage, but victim must be in a blob file, and DamageKey damages the first block of the table that
+// was flushed with that file.
 func DamageKey(fs vfs.FS, dir string, victim []byte) error {
 	return findVictim(fs, dir, victim, func(_, table string, _ int) error { return flipBit(fs, table, 0) })
 }
@@ -29,7 +29,8 @@ func IsDataFile(name string) bool {
 	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
 }
 
-// findVictim calls hit for each file with victim. table is the newest table that was created before that file.
+// findVictim calls the function hit for each file that contains victim. The argument table names the newest table that
+// was created before that file.
 func findVictim(fs vfs.FS, dir string, victim []byte, hit func(path, table string, at int) error) error {
 	db := fs.PathJoin(dir, "db")
 	names, err := fs.List(db)

@@ -5,7 +5,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// Inject returns a file system that calls the function before ahead of every operation of fs and its files. If that
+// Inject returns a file system that calls its function argument ahead of every operation of fs and its files. If that
 // function returns an error, the operation is not done and fails with that error.
 func Inject(fs vfs.FS, before func(errorfs.Op) error) vfs.FS {
 	return injected{errorfs.Wrap(fs, errorfs.InjectorFunc(before))}

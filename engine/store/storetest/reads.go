@@ -49,8 +49,8 @@ func testRead(s *suite) {
 	}
 }
 
-// If the entry before a run is not stored, the state may have its chain. If not, the run
-// is returned without it.
+// If the entry before a run is not stored, the state may have its chain. If not, the run is returned without that
+// chain.
 func testReadPrev(s *suite) {
 	log := Log{Term: 1}
 	entries := log.Next(20)

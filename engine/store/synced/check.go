@@ -58,7 +58,7 @@ func chunkSize(b []byte, header int) int {
 	return size
 }
 
-// eachBlock calls check with each block of a file and its offset.
+// eachBlock calls the function check with each block of a file and its offset.
 func eachBlock(r io.Reader, check func(base int64, block []byte) error) error {
 	var block [logBlock]byte
 	for base := int64(0); ; base += logBlock {
@@ -81,10 +81,10 @@ func errDamagedAt(at int64) error {
 
 // checkLog returns an error if a log is damaged in a part that had been synced.
 //
-// Each chunk says how much of the log was synced when the chunk was made, and that number grows with each sync.
-// Chunks that no sync has covered were made during the last sync or after it, so they carry at most two different
-// numbers. Three different numbers after a broken chunk therefore prove that the broken chunk had been synced. The
-// bytes below the offset sealed are known to be synced without such proof.
+// Each chunk says how much of the log was synced when the chunk was made, and that number grows with each sync. Chunks
+// that no sync has covered were made during the last sync or after it, so they carry at most two different numbers.
+// Three different numbers after a broken chunk therefore prove that the broken chunk had been synced. The bytes below
+// the offset in the parameter sealed are known to be synced without such proof.
 func checkLog(r io.Reader, log uint32, sealed int64) error {
 	number := binary.LittleEndian.AppendUint32(nil, log)
 	broken := int64(-1) // the offset of the first broken chunk
@@ -129,8 +129,8 @@ func checkLog(r io.Reader, log uint32, sealed int64) error {
 	return err
 }
 
-// logChunk returns the size of the chunk at the beginning of b, and its value of synced.
-// size is 0 if there is no whole chunk of this log.
+// logChunk returns the size of the chunk at the beginning of b, and the value of the chunk's field synced. The size is
+// 0 if there is no whole chunk of this log.
 func logChunk(b, number []byte) (size int, synced uint64) {
 	kind := b[6]
 	switch {
@@ -142,8 +142,9 @@ func logChunk(b, number []byte) (size int, synced uint64) {
 	return chunkSize(b, logHeader), binary.LittleEndian.Uint64(b[oldLogHeader:])
 }
 
-// checkManifest returns an error if a manifest is damaged within its first synced bytes, or
-// anywhere but in its last record. Each record is synced before the next one is written.
+// checkManifest returns an error if a manifest is damaged in the part that is known to be synced, or anywhere but in
+// its last record. The parameter synced is the size of that part. Each record is synced before the next one is
+// written.
 func checkManifest(r io.Reader, synced int64) error {
 	broken := int64(-1) // the offset of the first broken chunk
 	whole := int64(0)   // where the chunks before it end

@@ -17,8 +17,8 @@ type manifestFS struct {
 	beforeWrite func() error
 }
 
-// ManifestFS wraps fs, so that the manifest's synced size is recorded in synced, and markers become durable in order.
-// It calls beforeWrite before each write of the manifest, since that write may commit a flush.
+// ManifestFS wraps fs, so that the manifest's synced size is recorded in the given File, and markers become durable in
+// order. It calls beforeWrite before each write of the manifest, since that write may commit a flush.
 func ManifestFS(fs vfs.FS, synced *File, beforeWrite func() error) vfs.FS {
 	return &manifestFS{FS: markerFS{fs}, synced: synced, beforeWrite: beforeWrite}
 }

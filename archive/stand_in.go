@@ -92,9 +92,9 @@ func (r reader) standIns(ctx context.Context, linked object.Name) ([]object.Name
 	return found, nil
 }
 
-// overlapping lists the other objects whose ids overlap those of linked, in descending order of their last
-// entries. Listing a long stream takes minutes, so it looks back only batchPages pages, which is far more than one
-// object spans.
+// overlapping lists the other objects whose ids overlap those of the object in the parameter linked, in descending
+// order of their last entries. Listing a long stream takes minutes, so it looks back only batchPages pages, which is
+// far more than one object spans.
 func (r reader) overlapping(ctx context.Context, linked object.Name) ([]object.Name, error) {
 	outline, err := r.outline(ctx, r.stream, object.Span{First: linked.Last, Last: linked.Last})
 	if err != nil {

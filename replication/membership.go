@@ -119,7 +119,8 @@ type Report struct {
 }
 
 // The three functions below decide when a change of members is finished. The old members may leave the stream once
-// first Served and then Copied have been true. They keep their copies until Complete is true as well.
+// Served has returned true, and Copied has returned true after that. They keep their copies until Complete is true as
+// well.
 
 // Served reports whether a term has served in c: a majority has begun the term, and holds the whole log before it.
 // From then on, no claim can succeed in an earlier configuration, and a majority of c.Members knows everything that

@@ -111,7 +111,7 @@ func (w *window) forget(id EntryID) {
 	w.items = dropFirst(w.items, n)
 }
 
-// dropFirst removes the first n items of a queue. If fewer items remain than were removed, it moves the remaining
+// dropFirst removes the first n items of a queue. If no more items remain than were removed, it moves the remaining
 // items to the front, so that a stream with one append in flight uses the same memory each time. It frees memory that
 // is mostly unused.
 func dropFirst[T any](queue []T, n int) []T {

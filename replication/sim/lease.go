@@ -8,7 +8,7 @@ import (
 )
 
 // The type leases checks, on the true time of the world, that no writer trusts its lease while a later writer serves.
-// A program's later attempt may serve, while an earlier attempt still trusts its lease, but other programs may not.
+// A program's later attempt may serve while an earlier attempt still trusts its lease, but other programs may not.
 type leases struct {
 	world *world
 	begun []beginning      // in the order of terms

@@ -480,7 +480,8 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 	case informative(worst.Kind) == 0:
 		worst.Kind, worst.Entry = KindNoQuorum, s.cursor()
 	case worst.Kind == KindNoStream:
-		// That node has no replica. Unless the stream was dropped, this means that the other members lack the entry.
+		// The node that was asked has no replica. Unless the stream was dropped, this means that the other members
+		// lack the entry.
 		worst.Entry = s.cursor()
 	}
 	return nil, worst

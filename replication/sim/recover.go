@@ -97,8 +97,7 @@ func (h *host) suffices() bool {
 	case len(state.Gaps) > 0: // a gap that no member can fill stays until it is trimmed: see testdata/members/survivor
 		return false
 	}
-	// If the replica is a sole member or a new one, an earlier writer may still commit the writer's whole log on that
-	// replica.
+	// If the replica is a sole member or a new one, an earlier writer may still commit the whole log on that replica.
 	return len(state.Config.Nodes()) > 1
 }
 

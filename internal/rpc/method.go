@@ -95,7 +95,7 @@ type Prepared[Answer any] struct {
 	answer  Format[Answer]
 }
 
-// Prepare encodes a request. The caller may change the request afterwards.
+// Prepare encodes a request. The caller may change the request afterwards, unless its format is Bytes, which does not copy.
 func (m Method[Request, Answer]) Prepare(request Request) Prepared[Answer] {
 	body, err := m.request.encode(request)
 	return Prepared[Answer]{m.name, body, err, m.answer}

@@ -20,8 +20,8 @@ const (
 	// relayTimeout limits a call to a node that relays a change to the writer.
 	relayTimeout = 3 * time.Second
 	// timePerByte extends directTimeout and relayTimeout for large changes, because the caller cannot see a change
-	// travel to the writer and on to the members. It suits 1 Mbit/s. If a call times out too early, the whole change
-	// is sent and appended again.
+	// travel to the writer and on to the members. The value allows for a link of 1 Mbit/s. If a call times out too
+	// early, the whole change is sent and appended again.
 	timePerByte = 16 * time.Microsecond
 )
 
@@ -86,8 +86,8 @@ func (c *Catalog) claimOrRelay(ctx context.Context, writer replication.NodeID, b
 }
 
 // relay sends a change to the nodes that hold the system stream, because its writer cannot be reached from here. It
-// returns once one of them has passed the change on. Otherwise it returns failed, or an error that leaves the outcome
-// open.
+// returns once one of them has passed the change on. Otherwise it returns the error in the parameter failed, or an
+// error which says that the outcome is unknown.
 func (c *Catalog) relay(ctx context.Context, writer replication.NodeID, body []byte, failed error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -198,8 +198,9 @@ func (c *Catalog) serveRelay(ctx context.Context, body []byte) error {
 }
 
 // findSystem asks the other nodes for the members of the system stream, and reports whether it has learned of a newer
-// configuration. All members that this node knows may have left the stream while this node was down, or before it
-// joined. And this node's own replica refuses a writer until it knows the writer's configuration.
+// configuration. The node has to ask for two reasons. First, all members that it knows may have left the stream while
+// it was down, or before it joined. Second, this node's own replica refuses a writer until it knows the writer's
+// configuration.
 func (c *Catalog) findSystem(ctx context.Context) bool {
 	before := c.cfg.Engine.Moved(replication.SystemStream)
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Engine.Patience.For(directTimeout))
@@ -224,8 +225,9 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 	return c.cfg.Engine.Moved(replication.SystemStream) > before
 }
 
-// trackSystem calls findSystem as soon as a refusal shows that the system stream has moved, until ctx ends. Reads would
-// call it only after their timeout, and a claim that moves to this node cannot wait that long for its look-up.
+// trackSystem calls findSystem as soon as a refusal shows that the system stream has moved, until ctx ends. A read
+// would call findSystem only after their timeout, and a claim that moves to this node cannot wait that long for its
+// look-up.
 func (c *Catalog) trackSystem(ctx context.Context) {
 	for {
 		select {
@@ -273,7 +275,7 @@ func (c *Catalog) applySystemConfig(config replication.Configuration) error {
 	if err := e.Configure(replication.SystemStream, config); err != nil {
 		return err
 	}
-	if config.Recovered > recovered { // the recovered log may cover other entries than this node remembers
+	if config.Recovered > recovered { // the recovered log may contain different entries from those that this node remembers
 		e.Forget(replication.SystemStream)
 	}
 	if !config.Has(self) || e.Moved(replication.SystemStream) != config.Number {

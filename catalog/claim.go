@@ -9,13 +9,13 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// Try claims the stream d. It must pass elected to the engine, which calls elected once a majority knows of the
-// claim.
+// Try is a function that claims the stream d. It must pass the callback elected to the engine, which calls it once a
+// majority of the members knows of the claim.
 type Try func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error)
 
 // Claim claims a stream or consumer by name. It guarantees that the name still refers to the claimed stream when the
-// claim becomes ready. try claims a given stream, and is called again if the name has moved to another stream
-// meanwhile.
+// claim becomes ready. The function try claims a given stream, and is called again if the name has moved to another
+// stream meanwhile.
 //
 // Claim looks the name up again once a majority of the members knows the claim, not only before. A later change of
 // the name finds the claim there, and waits until this node knows of the change (awaitWriterInformed). An earlier
@@ -65,7 +65,8 @@ func (st *Statements) Claim(ctx context.Context, name state.Ref, mode engine.Mod
 		d, ok, err = again.result(ctx, claim)
 		same := err == nil && ok && d.ID == tried
 		switch {
-		case same && claim != nil && !d.Mark.Leaving && st.catalog.LeaseWait(d) == 0: // it may have been recovered while the claim waited
+		// The stream may have been recovered while the claim waited.
+		case same && claim != nil && !d.Mark.Leaving && st.catalog.LeaseWait(d) == 0:
 			return claim, d, nil
 		case same && claim == nil && mode == engine.NoWait:
 			return nil, d, name.Named(&engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindNoQuorum,
@@ -120,8 +121,9 @@ func (l *lookup) start(ctx context.Context) {
 	}()
 }
 
-// result returns the stream that the name means now. It reuses the lookup that start began last, but only if every
-// later change of the name must have found the claim (engine.Claim.Known). Otherwise it looks the name up again.
+// result returns the stream that the name means now. It reuses the most recent look-up of the method start, but only
+// if every later change of the name is certain to find the claim (engine.Claim.Known). Otherwise it looks the name up
+// again.
 func (l *lookup) result(ctx context.Context, claim *engine.Claim) (state.Desc, bool, error) {
 	if claim == nil { // the members have no replicas, and only the catalog can tell why
 		return l.catalog.FindFresh(ctx, l.name)

@@ -35,7 +35,7 @@ type Draft struct {
 
 	catalog  *Catalog
 	view     *state.Snapshot     // the changes, on top of the newest snapshot to which they applied
-	tried    replication.EntryID // the newest catalog version to which Snapshot has tried to apply them
+	tried    replication.EntryID // the newest catalog version to which Snapshot has tried to apply the changes
 	conflict error               // why the changes did not apply to that version, or nil
 }
 
@@ -180,8 +180,8 @@ type Committed struct {
 	Tables map[replication.StreamID]state.Desc
 	// Unheard has the nodes that may not know of changed rights yet.
 	Unheard UnheardNodes
-	// Lost is the *UnheardError for a table that was dropped or renamed, or nil. Redefined is the same for a table
-	// whose columns have changed.
+	// Lost is the *UnheardError for a table that was dropped or renamed, or nil. Redefined is the *UnheardError for a
+	// table whose columns have changed, or nil.
 	Lost, Redefined error
 }
 
@@ -267,7 +267,7 @@ func (c *Catalog) checkSize(entry state.Change) error {
 	return nil
 }
 
-// forTables calls do for each table, concurrently.
+// forTables calls the given function for each table, concurrently.
 func forTables(tables []state.DraftTable, do func(int, state.DraftTable)) {
 	var running errgroup.Group
 	running.SetLimit(logsAtOnce)

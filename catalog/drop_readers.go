@@ -21,7 +21,7 @@ import (
 //
 // No read relies on a lease for longer than engine.MaxLeaseWait, so the wait ends then, even if ctx allows more.
 func (st *Statements) watchLease(ctx context.Context, d state.Desc) (await func() error) {
-	if d.Name == "" || d.Consumer != nil { // no statement reads it
+	if d.Name == "" || d.Consumer != nil { // no statement reads a nameless table or the log of a consumer
 		return func() error { return nil }
 	}
 	lessees, lease := st.cfg.Engine.Status.Lessees(ctx, d.ID, d.Config, st.catalog.others())

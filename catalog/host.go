@@ -27,7 +27,7 @@ func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	if !d.Config.Has(self) {
 		return nil
 	}
-	if d.Consumer != nil { // freeing disk space may depend on the consumer's next acknowledgement
+	if d.Consumer != nil { // disk space may be freed only once the consumer has acknowledged more entries
 		e.UseReserve(d.ID)
 	}
 	if d.Archived != nil && slices.Contains(d.Recovery.Survivors, self) {

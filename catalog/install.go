@@ -16,9 +16,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// installSnapshot replaces the fold with the catalog that another node has saved. That is needed when the next
-// entries of the system stream have been trimmed, because this node is new or was absent for a long time. first is
-// the lowest entry that is left.
+// installSnapshot replaces the fold with the catalog that another node has saved. That is needed when the next entries
+// of the system stream have been trimmed, because this node is new or was absent for a long time. The parameter first
+// is the lowest entry that has not been trimmed.
 //
 // The node then catches up as it does after a start. So it creates no replica for a stream that was dropped after the
 // other node saved its catalog.
@@ -42,7 +42,7 @@ func (u *updater) installSnapshot(ctx context.Context, first replication.EntryID
 	return c.applySystemConfig(f.Now().System())
 }
 
-// fetch returns the saved catalog of another node, of version least or later.
+// fetch returns the saved catalog of another node. The parameter least is the lowest acceptable version.
 func (u *updater) fetch(ctx context.Context, least replication.EntryID) (*state.Fold, error) {
 	failed := errors.New("no other node has answered")
 	for _, n := range u.catalog.others() {

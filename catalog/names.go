@@ -56,7 +56,7 @@ func (n Names) Confirm(ctx context.Context, names ...state.Ref) (*state.Snapshot
 // ConfirmLog is like Confirm, but takes the id of a stream or a consumer.
 func (n Names) ConfirmLog(ctx context.Context, log replication.StreamID) (*state.Snapshot, error) {
 	return n.confirm(ctx, func(s *state.Snapshot) ([]state.Desc, bool) {
-		d, _ := s.StreamByID(log) // the name of a missing log is empty, and has no witnesses
+		d, _ := s.StreamByID(log) // a missing log has an empty name, for which Witnesses finds no members to ask
 		return s.Witnesses(d.Ref())
 	})
 }
@@ -117,9 +117,9 @@ func withoutMembers(err error) error {
 }
 
 // reliableSnapshot returns this node's snapshot, and whether the node may answer from it without asking the catalog.
-// It may not before it has caught up: the snapshot may lack a change that the node confirmed before its restart, or
-// include one that is never committed. Nor may it once it has heard of a recovery of the catalog that the snapshot
-// lacks.
+// The node must not do so before it has caught up: the snapshot may lack a change that the node confirmed before its
+// restart, or include one that is never committed. Nor may it once it has heard of a recovery of the catalog that the
+// snapshot lacks.
 func (n Names) reliableSnapshot() (*state.Snapshot, bool) {
 	select {
 	case <-n.catalog.caughtUp:

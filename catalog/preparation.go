@@ -204,7 +204,8 @@ func (ps *Preparations) abandonOrphans(ctx context.Context) {
 	}
 }
 
-// review looks at each prepared commit once, and returns the next value of heard.
+// review checks each prepared commit once. The map heard records when the node of each commit last answered, and
+// review returns the updated map.
 func (ps *Preparations) review(ctx context.Context, heard map[state.CommitID]time.Time) map[state.CommitID]time.Time {
 	c := ps.catalog
 	list := c.Snapshot().Preparations()
@@ -228,9 +229,9 @@ func (ps *Preparations) review(ctx context.Context, heard map[state.CommitID]tim
 	return next
 }
 
-// examine decides whether a commit is an orphan. It asks the commit's node, through other nodes if necessary. last is
-// when that node last answered, or zero for a commit that is seen for the first time. heard is the next value of
-// last.
+// examine decides whether a commit is an orphan. It asks the commit's node, through other nodes if necessary. The
+// parameter last is when that node last answered, or zero for a commit that is seen for the first time. The result
+// heard is the value to pass as last in the next call.
 func (ps *Preparations) examine(ctx context.Context, p state.Preparation, last time.Time) (heard time.Time, isOrphan bool) {
 	c := ps.catalog
 	if p.Node == c.cfg.Self.ID {
@@ -242,7 +243,7 @@ func (ps *Preparations) examine(ctx context.Context, p state.Preparation, last t
 	}
 	ctx, cancel := c.cfg.Engine.Patience.WithTimeout(ctx, orphanAfter)
 	defer cancel()
-	fresh, err := c.Refresh(ctx) // if it fails, this node may be the one that is cut off
+	fresh, err := c.Refresh(ctx) // if Refresh fails, this node may be the one that is cut off
 	if err != nil || c.Statements.hasHeard(ctx, p.Node, fresh.Version()) {
 		return time.Now(), false
 	}

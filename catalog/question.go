@@ -14,8 +14,8 @@ type question[Request any] struct {
 	here    func(context.Context, Request) bool // answers for this node
 }
 
-// quorum reports whether the nodes for which includes returns true are enough, like
-// replication.Configuration.Majority.
+// quorum reports whether a set of nodes is large enough, as replication.Configuration.Majority does. The set is given
+// by a function that reports whether a node belongs to it.
 type quorum func(includes func(replication.NodeID) bool) bool
 
 // ask asks the given nodes concurrently, and reports whether enough of them say yes. It returns as soon as that is

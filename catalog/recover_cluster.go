@@ -37,8 +37,9 @@ type Disk interface {
 }
 
 // Recover records in a data directory that its node, self, is to continue without the lost nodes. The lost nodes must
-// never run again, and no node may be running on the directory. s is the catalog that the directory holds. joined are
-// the remaining nodes that s does not know, and archives are the locations to which the archive has moved since s.
+// never run again, and no node may be running on the directory. s is the catalog that the directory holds. The
+// parameter joined lists the remaining nodes that s does not know. The parameter archives lists the locations to which
+// the archive has moved since s.
 func Recover(
 	s *state.Snapshot, disk Disk, self replication.NodeID, lost []replication.NodeID, joined []state.Node, random uint64, archives ...state.Location,
 ) error {
@@ -93,7 +94,7 @@ func (u *updater) tellLoss(ctx context.Context) error {
 	for attempt := newAttempt(u.lost.Request); ; attempt.delay.Wait(ctx) {
 		// The last writer may still run, and renew its lease here, although it can commit nothing.
 		u.catalog.writer.setRoute(route{})
-		_ = u.catalog.claimSystem(ctx, engine.Force) // submit finds out whether it has worked
+		_ = u.catalog.claimSystem(ctx, engine.Force) // submit detects whether the claim has succeeded
 		if err := u.catalog.submit(ctx, body); err == nil || ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -101,8 +102,8 @@ func (u *updater) tellLoss(ctx context.Context) error {
 }
 
 // recoveredElsewhere reports whether the cluster has already been recovered from another node's copy of the catalog. A
-// second recovery would split it into two clusters. known is the last configuration of the system stream in this
-// node's copy.
+// second recovery would split it into two clusters. The parameter known is the last configuration of the system stream
+// in this node's copy.
 func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.ConfigNumber) bool {
 	for _, n := range c.others() {
 		call, cancel := context.WithTimeout(ctx, directTimeout)
@@ -128,7 +129,7 @@ func (u *updater) diverged(ctx context.Context, point replication.EntryID) (bool
 		base, err := e.Beginning(ctx, replication.SystemStream, u.catalog.system)
 		return err == nil && base.Chain != f.Position().Chain, err
 	}
-	if err != nil { // if it was trimmed, the node continues from another saved catalog
+	if err != nil { // if the entry was trimmed, the node continues from another saved catalog
 		return false, err
 	}
 	defer scan.Close()

@@ -15,7 +15,7 @@ import (
 // is all that tells a node what its replicas are.
 //
 // It writes in a goroutine of its own, because a node whose disk hangs must still follow the catalog. Changes that
-// arrive during the pause after a write share the next one.
+// arrive during the pause after a write are saved together by the next write.
 type saver struct {
 	catalog *Catalog
 	next    atomic.Pointer[state.Fold] // the fold to write next; nil if there is none
@@ -90,9 +90,9 @@ func (s *saver) flush() {
 	}
 }
 
-// write writes f once the overdue changes of replicas are finished. The next start continues after f, so it would never
-// delete the replica of a stream that f has dropped. The changes of the system stream are left out, because they wait
-// for this write (updater.save).
+// write writes f once the overdue changes of replicas are finished. The next start continues after f, so it would
+// never delete the replica of a stream that f has dropped. It does not wait for changes of the system stream's
+// replica, because those wait for this write (updater.save).
 func (s *saver) write(f *state.Fold) error {
 	c := s.catalog
 	upkeep := c.cfg.Engine.Upkeep

@@ -43,6 +43,6 @@ func (u *Undone) Snapshot() *state.Snapshot { return u.snapshot.Load() }
 // Drop deletes the undone catalog.
 func (u *Undone) Drop() {
 	if u.snapshot.Swap(nil) != nil {
-		_ = u.meta.SetMeta(metaUndone, nil) // if the record stays, the next start searches with it again
+		_ = u.meta.SetMeta(metaUndone, nil) // if the record remains, the next start only repeats the search
 	}
 }

@@ -175,7 +175,7 @@ func (v *Vacancy) reserve(ctx context.Context, d state.Desc, mode engine.Mode, l
 	ctx, cancel := e.Patience.WithTimeout(ctx, lease+reserveTimeout)
 	defer cancel()
 	claim, _, err := v.statements.Claim(ctx, d.Ref(), mode, func(ctx context.Context, now state.Desc, elected func()) (*engine.Claim, error) {
-		if now.ID != d.ID { // the caller has not checked its privileges on that other stream
+		if now.ID != d.ID { // the name now refers to another stream, on which the caller has not checked its privileges
 			return nil, errRenamed
 		}
 		return e.Reserve(ctx, now.ID, now.Config, mode, elected)

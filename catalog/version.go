@@ -13,8 +13,8 @@ import (
 // Versions refuses the features that some node of the cluster does not support yet.
 type Versions struct{ catalog *Catalog }
 
-// Requires returns an error unless all nodes support cluster version v. what names the feature that needs v, for the
-// error message. In a new cluster, Requires waits until all nodes have announced themselves.
+// Requires returns an error unless all nodes support cluster version v. The string argument names the feature that
+// needs v, for the error message. In a new cluster, Requires waits until all nodes have announced themselves.
 func (vs *Versions) Requires(ctx context.Context, v state.ClusterVersion, what string) error {
 	ctx, cancel := vs.catalog.bounded(ctx)
 	defer cancel()
@@ -34,7 +34,7 @@ func (vs *Versions) Requires(ctx context.Context, v state.ClusterVersion, what s
 	}
 }
 
-// RequiresLabels is Requires for a definition that HasLabels.
+// RequiresLabels is like Requires, for a definition that has labels (see state.Schema.HasLabels).
 func (vs *Versions) RequiresLabels(ctx context.Context) error {
 	return vs.Requires(ctx, state.Version14, "Storing a comment, DESC or NULLS FIRST of an index, or the name of a sequence")
 }

@@ -19,8 +19,8 @@ type waiting struct {
 
 // waiter receives the outcome of a request.
 type waiter struct {
-	// out is zero if the node has missed the outcome. Setting out.Err would wrongly say that the fold has refused the
-	// entry.
+	// The field out is zero if the node has missed the outcome. Setting out.Err would wrongly say that the fold has
+	// refused the entry.
 	out  state.Outcome
 	err  error              // out.Err, or an error that wraps ErrOutcomeMissed
 	held bool               // the outcome has arrived, and waits for a snapshot that shows its change
@@ -39,10 +39,10 @@ func (w *waiting) add(ctx context.Context, req state.RequestID) (*waiter, contex
 	return w.on[req], ctx
 }
 
-// deliver passes an outcome to its waiter, if there is one. The updater calls it for every entry. shown says whether
-// the node's snapshot already includes the entry. If it does not, the waiter is held until release. Otherwise the
-// waiter would look at an older snapshot, not find its change pending there, and conclude that the change is
-// complete.
+// deliver passes an outcome to its waiter, if there is one. The updater calls it for every entry. The parameter shown
+// says whether the node's snapshot already includes the entry. If it does not, the waiter is held until release.
+// Otherwise the waiter would look at an older snapshot, not find its change pending there, and conclude that the
+// change is complete.
 func (w *waiting) deliver(req state.RequestID, out state.Outcome, shown bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -45,7 +45,8 @@ type Cluster struct {
 // New starts a cluster of n nodes.
 func New(t testing.TB, n int) *Cluster { return FoundedBy(t, n, n, 0) }
 
-// FoundedBy starts n nodes, and opens the catalogs of the first ones, the founders. saves is Cluster.Saves.
+// FoundedBy starts n nodes, and opens the catalogs of the first ones, the founders. The parameter saves sets
+// Cluster.Saves.
 func FoundedBy(t testing.TB, n, founders, saves int) *Cluster {
 	c := Unopened(t, n)
 	c.Saves = saves
@@ -76,8 +77,8 @@ func (c *Cluster) Found(n int) {
 	}
 }
 
-// FoundHalfUpgraded is like Found, but only the first upgraded founders announce a cluster version. The others are
-// down.
+// FoundHalfUpgraded is like Found, but only some founders announce a cluster version. The parameter upgraded gives
+// their number. The remaining founders are down.
 func (c *Cluster) FoundHalfUpgraded(n, upgraded int) {
 	c.T.Helper()
 	c.Founders = n
@@ -177,7 +178,7 @@ func (c *Cluster) RecoverOn(i int, lost ...int) {
 	}
 	n := c.Nodes[i]
 	fs, dir := n.Disk()
-	disk, err := store.Open(store.Config{Dir: dir, FS: fs}) // as for walle recover, no replica may run on it
+	disk, err := store.Open(store.Config{Dir: dir, FS: fs}) // walle recover also requires that no replica runs on the store
 	if err != nil {
 		c.T.Fatal(err)
 	}

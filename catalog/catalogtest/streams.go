@@ -126,7 +126,7 @@ func (c *Cluster) TrimSystem(i int) {
 	}
 }
 
-// WantKind checks the kind of an error, and returns it.
+// WantKind checks that err has the given kind, and returns err as an *engine.Error.
 func WantKind(t testing.TB, err error, kind engine.Kind) *engine.Error {
 	t.Helper()
 	var e *engine.Error

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Await polls until is returns true.
+// Await polls until the given condition holds.
 func (c *Cluster) Await(what string, is func() bool) {
 	c.T.Helper()
 	for !is() {
@@ -76,7 +76,8 @@ func (c *Cluster) AwaitCopied(id replication.StreamID, config replication.Config
 			}
 		}
 		for _, n := range c.Nodes {
-			if id == replication.SystemStream && config.Has(n.Peer.ID) { // a recovery undoes a CREATE above the stored commit
+			// A recovery would undo a CREATE whose commit the replica has not stored.
+			if id == replication.SystemStream && config.Has(n.Peer.ID) {
 				if log, _, err := n.Store.Load(id); err != nil || log.Commit < last {
 					return false
 				}

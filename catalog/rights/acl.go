@@ -50,7 +50,7 @@ func (a *Access) RefersTo(role OID) bool {
 	return a.Owner == role || slices.ContainsFunc(a.ACL, func(i Item) bool { return i.Grantee == role || i.Grantor == role })
 }
 
-// Knows reports whether all roles to which a refers exist.
+// Knows reports whether all roles that the given Access refers to exist.
 func (s *State) Knows(a Access) bool {
 	missing := func(role OID) bool {
 		_, ok := s.ByOID(role)
@@ -92,7 +92,7 @@ func (a Access) WithOwner(owner OID) Access {
 	return Access{Owner: owner, ACL: acl}
 }
 
-// with adds an item to a list.
+// with returns the list with an item added.
 func (a ACL) with(item Item) ACL {
 	i := a.find(item)
 	if i < 0 {
@@ -104,7 +104,8 @@ func (a ACL) with(item Item) ACL {
 	return a
 }
 
-// without takes privileges and grant options away. An item that has none left is removed.
+// without returns the list minus the privileges and grant options of item. An item that has no privileges left is
+// removed.
 func (a ACL) without(item Item) ACL {
 	i := a.find(item)
 	if i < 0 {

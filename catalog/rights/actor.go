@@ -38,7 +38,7 @@ func (s *State) Actor(role OID) (a *Actor, ok bool) {
 func (s *State) Nobody() *Actor { return &Actor{Role: &Role{}, State: s} }
 
 // reach returns a role, followed by the roles of which it is a direct or indirect member. It follows only the
-// memberships of roles that have all attributes in through.
+// memberships of roles that have all of the given attributes.
 func (s *State) reach(r *Role, through Attributes) []OID {
 	found, seen := []OID{r.OID}, map[OID]bool{r.OID: true}
 	add := func(oid OID) {
@@ -67,10 +67,10 @@ func (a *Actor) Super() bool { return a.super }
 // Replicates reports whether the role may use replication slots. Members do not inherit that.
 func (a *Actor) Replicates() bool { return a.super || a.Role.Has(Replication) }
 
-// Has reports whether the role has the privileges of another, without SET ROLE.
+// Has reports whether the actor has the privileges of the given role, without SET ROLE.
 func (a *Actor) Has(role OID) bool { return a.super || has(a.has, role) }
 
-// Is reports whether the role is a member of another, and so may SET ROLE to it.
+// Is reports whether the actor is a member of the given role, and so may SET ROLE to it.
 func (a *Actor) Is(role OID) bool { return a.super || has(a.is, role) }
 
 func has(list []OID, role OID) bool {

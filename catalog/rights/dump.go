@@ -101,9 +101,9 @@ func (a *AccessDump) RefersTo(role string) bool {
 		slices.ContainsFunc(a.ACL, func(i ItemDump) bool { return i.Grantee == role || i.Grantor == role })
 }
 
-// LoadAccess is the inverse of DumpAccess, for an object of the given kind. If the owner does not exist in s, heir
-// becomes the owner. Grants to or from other roles that do not exist are left out. missing lists the names of all
-// roles that do not exist.
+// LoadAccess is the inverse of DumpAccess, for an object of the given kind. If the owner does not exist in s, the role
+// heir becomes the owner. Grants to or from other roles that do not exist are left out. The result missing lists the
+// names of all roles that do not exist.
 func (s *State) LoadAccess(kind Kind, d AccessDump, heir OID) (a Access, missing []string) {
 	find := func(name string) (OID, bool) {
 		if r, ok := s.ByName(name); ok {

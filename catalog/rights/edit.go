@@ -47,7 +47,7 @@ type Edit struct {
 	namedRoles   []OID                  // see Scope
 }
 
-// NewEdit begins an edit of s on behalf of the role by.
+// NewEdit begins an edit of s on behalf of the given role.
 func (s *State) NewEdit(by OID, streams StreamList) (*Edit, error) {
 	actor, ok := s.Actor(by)
 	if !ok {

@@ -17,7 +17,7 @@ type Grant struct {
 	GrantedBy  string // must be "" or the name of the acting role
 }
 
-// meant is a Grant whose names of privileges and roles have been resolved.
+// A value of type meant is a Grant in which the names of privileges and roles have been resolved.
 type meant struct {
 	Grant
 	privileges Privileges

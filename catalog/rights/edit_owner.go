@@ -159,7 +159,7 @@ func (e *Edit) without(roles map[OID]bool, kind Kind, a Access) Access {
 		switch {
 		case !gone(item.Grantee) && !gone(item.Grantor):
 		case e.By.Has(item.Grantor) || e.By.Owns(&a) || e.speaksFor(item.Grantee):
-			_ = g.revoke(item) // it fails only without cascade
+			_ = g.revoke(item) // revoke can fail only if cascade is not set
 		case e.Notices == nil: // one warning is enough
 			e.tell(NothingRevoked, "not all privileges could be revoked from role \"%s\"", e.nameOf(item.Grantee))
 		}
@@ -167,8 +167,9 @@ func (e *Edit) without(roles map[OID]bool, kind Kind, a Access) Access {
 	return g.access
 }
 
-// speaksFor reports whether the session may give up what others have granted to a role: it has logged in as that role,
-// or it could remove the role's members anyway. A plain member must not take the privileges of the other members away.
+// speaksFor reports whether the session may give up privileges that other roles have granted to a role. It may if it
+// has logged in as that role, or if it could remove the role's members anyway. A plain member must not take privileges
+// away from the other members.
 func (e *Edit) speaksFor(role OID) bool {
 	r, ok := e.now.ByOID(role)
 	return ok && (role == e.SessionUser || e.mayAddTo(r) == nil)

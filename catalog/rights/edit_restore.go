@@ -9,7 +9,7 @@ import (
 // replaced only if they are still as in a new cluster. So a second call changes nothing.
 //
 // With onlyMissing, Restore replaces nothing at all. That is for restoring into the cluster that the dump was taken
-// from. There, something may look as in a new cluster only because of a deliberate REVOKE.
+// from. In that cluster, a deliberate REVOKE may have made a privilege look as it does in a new cluster.
 func (e *Edit) Restore(d *Dump, onlyMissing bool) (restored []string, err error) {
 	if !e.By.super {
 		return nil, errorf(Denied, "must be superuser to restore roles")
@@ -103,8 +103,8 @@ func (e *Edit) restoreMemberships(roles []RoleDump, added map[OID]bool) error {
 	return nil
 }
 
-// restoredAccess returns the access of the dump if replace is set. Otherwise it returns the present one, plus the
-// dump's grants to the added roles.
+// restoredAccess returns the access that the dump records, if the parameter replace is true. Otherwise it returns the
+// present access, plus the dump's grants to the added roles.
 func (e *Edit) restoredAccess(kind Kind, present Access, d AccessDump, added map[OID]bool, replace bool) Access {
 	dumped, _ := e.now.LoadAccess(kind, d, present.Owner)
 	if replace {

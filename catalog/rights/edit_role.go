@@ -112,7 +112,9 @@ func (e *Edit) AlterRole(name string, o RoleOptions) error {
 	if err := e.mayAlter(old, o); err != nil {
 		return err
 	}
-	if !o.Clear.Has(Superuser) { // removing SUPERUSER affects every stream, even in a repeated statement: see Scope
+	// Removing SUPERUSER affects every stream. The role is not named in that case, which puts all streams in the
+	// Scope.
+	if !o.Clear.Has(Superuser) {
 		e.namedRoles = append(e.namedRoles, old.OID)
 	}
 	r := *old
@@ -167,8 +169,8 @@ func (e *Edit) SetRole(name, setting string) error {
 	return err
 }
 
-// ResetRole is ALTER ROLE … RESET. keep is asked about the name of each stored parameter. It must keep those that the
-// acting role may not change.
+// ResetRole is ALTER ROLE … RESET. The function keep is called with the name of each stored parameter. It must return
+// true for the parameters that the acting role may not change.
 func (e *Edit) ResetRole(name string, keep func(parameter string) bool) error {
 	r, err := e.withSettings(name, keep)
 	if err == nil {
@@ -232,7 +234,9 @@ func (e *Edit) RenameRole(name, to string) error {
 	r := *old
 	r.Name = to
 	e.edit(Change{Roles: []Role{r}})
-	for s := range e.all() { // a stream's record in the archive names roles; restating the access has it rewritten
+	// A stream's record in the archive contains the names of roles. Setting the access again causes the record to be
+	// rewritten.
+	for s := range e.all() {
 		if s.RefersTo(r.OID) {
 			e.access[s.ID] = s.Access
 		}
@@ -316,7 +320,7 @@ func (e *Edit) uses(role OID) (list []string) {
 			add(&s.Access, "table "+s.Name)
 		}
 	}
-	if hidden { // a single line, which does not reveal how many there are
+	if hidden { // one line stands for all hidden objects, so that it does not reveal their number
 		list = append(list, "tables that you may not see")
 	}
 	for _, d := range e.now.defaults {

@@ -24,7 +24,7 @@ const (
 	RoleExists                   // a role exists already
 	ReservedName                 // a name that only the system may use
 	Denied                       // the acting role may not do this
-	Needed                       // objects depend on a role, or grants on a grant
+	Needed                       // objects depend on a role, or other grants depend on a grant
 	BadGrant                     // an invalid grant, such as a cycle of memberships
 	BadPrivilege                 // an unknown name of a privilege
 	BadValue                     // an invalid value of an option

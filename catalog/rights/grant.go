@@ -60,8 +60,8 @@ func (g *granting) revokeFrom(grantor OID, lost Privileges) error {
 	return nil
 }
 
-// checkCircle refuses to give a grant option back to the role from which the grantor has it. Each of the two options
-// would then support the other, and a REVOKE by the owner would remove neither.
+// checkCircle returns an error if a grant would give a grant option back to the role from which the grantor received
+// it. Each of the two options would then support the other, and a REVOKE by the owner would remove neither.
 func (g *granting) checkCircle(item Item) error {
 	if item.Grantor == g.access.Owner || item.Grantable == 0 {
 		return nil

@@ -66,7 +66,7 @@ const (
 	RefusesUnknownNames // only on Bootstrap: a role that had a password has been dropped
 )
 
-// Has reports whether every attribute in all is set.
+// Has reports whether all of the given attributes are set.
 func (a Attributes) Has(all Attributes) bool { return a&all == all }
 
 // Membership makes a role a member of another.
@@ -87,7 +87,7 @@ type Expiry struct {
 // year2000 is the epoch of Expiry.At.
 var year2000 = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// Passed reports whether the password is refused at a time.
+// Passed reports whether the password has expired at the given time.
 func (e Expiry) Passed(now time.Time) bool {
 	return e.Set && e.At <= now.UnixMicro()-year2000.UnixMicro()
 }

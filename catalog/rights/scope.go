@@ -8,8 +8,8 @@ import (
 )
 
 // Scope is the set of streams and consumers on which a statement may have taken privileges away. It is computed from
-// what the statement names, and not only from what it changes, because the statement may be repeating one that has
-// not reached all nodes.
+// what the statement names, and not only from what it changes, because the statement may be the retry of an earlier
+// one whose change has not reached all nodes.
 //
 // A statement that names neither a stream nor a role has every stream in its scope. That includes a repeated DROP
 // OWNED or DROP ROLE IF EXISTS, because no record remains of what the first statement took away.

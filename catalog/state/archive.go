@@ -94,12 +94,13 @@ func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
 	d, a := *old, *old.Archived
 	switch c.Step {
 	case ArchiveExtended:
-		if a.Empty() { // no kept entry was evicted, so those before c.First were trimmed or abandoned
+		if a.Empty() { // no remaining entry is archived, so the entries before c.First were trimmed or abandoned
 			lost, _ := a.Lost.At(c.First - 1)
 			a.First = max(a.First, cmp.Or(lost.First, c.First))
 		}
 		a.Last, a.Head, a.Location, a.Revision = c.Last, c.Head, c.Location, f.revisionAfter(a.Revision)
-		f.now.archive.Timelines.advance(a.Revision) // saves a separate AdvanceTimeline entry for the record
+		// This makes a separate AdvanceTimeline entry for the record unnecessary.
+		f.now.archive.Timelines.advance(a.Revision)
 	case ArchiveAbandoned:
 		a.Lost, a.Revision = a.Lost.With(c.First, c.Last), f.revisionAfter(a.Revision)
 	case ArchiveTrimmed:
@@ -145,8 +146,8 @@ func (a *Archived) NextToCopy(to LocationID) replication.EntryID {
 // Revision returns a number that rises with each change, also across a recovery of the catalog.
 func (s *Snapshot) Revision() uint64 { return uint64(s.unseen+s.skipped) + uint64(s.version) }
 
-// revisionAfter returns the next revision of a stream's record. It is always above last, which may come from a
-// history of the catalog that a recovery has abandoned.
+// revisionAfter returns the next revision of a stream's record. The result is always above the given revision, which
+// may come from a history of the catalog that a recovery has abandoned.
 func (f *Fold) revisionAfter(last uint64) uint64 {
 	return max(f.now.Revision(), last+1, f.now.archive.Timelines.Reach+1)
 }

@@ -35,14 +35,15 @@ func (b Branches) Numbers() (numbers []uint64) {
 	return numbers
 }
 
-// MayLeadTo reports whether later can be the result of Numbers in a future version of this catalog.
+// MayLeadTo reports whether a future version of this catalog could return the given list from Numbers.
 func (b Branches) MayLeadTo(later []uint64) bool {
 	own := b.Numbers()
 	at := slices.Index(own, b.Committed)
 	if at < 0 || slices.Contains(later, b.Committed) {
 		return true
 	}
-	// A full list may have dropped the number, but then it has dropped the earlier ones too.
+	// If the list is full, the number may have been evicted from it. In that case all earlier numbers were evicted
+	// too.
 	return len(later) == branchesKept && !slices.ContainsFunc(own[:at], func(n uint64) bool { return slices.Contains(later, n) })
 }
 

@@ -13,7 +13,7 @@ type Archive struct {
 	// introduced, in the order of their ids.
 	Locations []Location
 	Current   LocationID // 0 if there is none
-	// Newest is the last LocationID that was issued. As long as it is 0 on any node, no node has evicted an entry
+	// Newest is the last LocationID that was issued. While Newest is 0 on any node, no node can have evicted an entry
 	// (A4).
 	Newest LocationID
 	// DeleteAfter is how long objects stay after a trim or a drop; 0 is DeleteAfterDefault.
@@ -85,7 +85,8 @@ func (s *Snapshot) LocationOf(d Desc) (Location, bool) {
 		if l, ok := s.archive.Location(d.Archived.Location); ok {
 			return l, true
 		}
-		// if the stream's location is gone, ForceLocation has replaced it with the oldest one.
+		// If the stream's location is no longer listed, ForceLocation has removed it. The oldest listed location
+		// replaces it.
 		if d.Archived.Location != 0 && s.archive.Current != 0 {
 			return s.archive.Locations[0], true
 		}
@@ -157,7 +158,7 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 		if a.Contested >= a.Locations[0].ID { // the new location has the same objects, or a copy of them
 			a.Contested = c.Location.ID
 		}
-		if a.Timelines.Current() != 0 { // the nodes find the rival again if it is there too
+		if a.Timelines.Current() != 0 { // if the rival uses the new location too, the nodes detect it again
 			a.Rival = ""
 		}
 		a.Current, a.Locations = c.Location.ID, []Location{c.Location}
@@ -242,7 +243,8 @@ func (s *Snapshot) checkArchiveChange(c *ArchiveChanged) error {
 		follows = (c.Rival == "" || slices.Contains(a.Locations, c.Location)) && c.Timeline.ID == a.Timelines.Current()
 	case ProposeTimeline, BeginTimeline, AdoptTimeline, AdvanceTimeline, FollowTimeline:
 		follows = s.admitsTimeline(c)
-	case AddBranch: // the records that a recovery has yet to read lack the number
+	// A recovery must finish first, because the records that it has yet to read lack the new branch's number.
+	case AddBranch:
 		_, recovering := s.AwaitsRemaining()
 		follows = !recovering
 	case RemoveArchive:

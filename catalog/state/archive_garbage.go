@@ -6,7 +6,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Garbage says which objects of a stream may be deleted from the archive. No object is deleted without it (A3).
+// Garbage says which objects of a stream may be deleted from the archive. An object is deleted only if a Garbage
+// covers it (A3).
 //
 // Retention trims every few minutes, so only two trims are remembered. Objects are therefore deleted between one and
 // two periods of Archive.Grace after their trim.

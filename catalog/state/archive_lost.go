@@ -107,8 +107,8 @@ func (l LostRanges) Count(first, last replication.EntryID) (n int64) {
 }
 
 // Reach returns the entry at which a read of first..last should stop. The read stops before an abandoned range, so
-// that the reader still gets the entries that precede the range. If first is itself abandoned, the read has to fail,
-// and Reach returns last.
+// that the reader still gets the entries that precede the range. If the range begins with an abandoned entry, the read
+// has to fail, and Reach returns the end of the range.
 func (l LostRanges) Reach(first, last replication.EntryID) replication.EntryID {
 	if r, ok := l.Among(first, last); ok && r.First > first {
 		return r.First - 1
@@ -116,7 +116,8 @@ func (l LostRanges) Reach(first, last replication.EntryID) replication.EntryID {
 	return last
 }
 
-// FirstRun returns the first run of the entries first..last that are not abandoned; from is above to if there is none.
+// FirstRun returns the first run of entries within first..last that are not abandoned. If there is no such run, it
+// returns an empty range (from > to).
 func (l LostRanges) FirstRun(first, last replication.EntryID) (from, to replication.EntryID) {
 	if r, ok := l.At(first); ok {
 		first = r.Last + 1

@@ -62,7 +62,7 @@ func (r *Recorded) contradicts(c api.Copy) bool {
 	return c.Config.Recovered < missed && firstNumber(r.Last.Term) > missed
 }
 
-// beside returns a clone of found in which each copy that contradicts the archive's record is marked as void.
+// beside returns a clone of the Remains, in which each copy that contradicts the archive's record is marked as void.
 func (found Remains) beside(r *Recorded) Remains {
 	judged := make(Remains)
 	for _, n := range found.nodes() {
@@ -74,8 +74,8 @@ func (found Remains) beside(r *Recorded) Remains {
 	return judged
 }
 
-// join decides how the survivors' logs are joined to an archive that ends with the entry last. members are the
-// members that Resume has chosen.
+// join decides how the survivors' logs are joined to an archive that ends with the given entry. The parameter members
+// lists the members that Resume has chosen.
 func (l logs) join(members []replication.NodeID, last api.Mark) (j api.Join) {
 	if last.ID == 0 {
 		return j

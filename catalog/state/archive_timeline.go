@@ -23,8 +23,7 @@ type Timelines struct {
 	Line  []Timeline // the most recent timelines, oldest first
 	Phase TimelinePhase
 	// Reach is the highest revision for which records may be written. Only a node that may write to the current
-	// timeline raises it. So in a clone of the cluster it stays the same, whatever else changes there, and marks the
-	// point of the fork.
+	// timeline raises it. So in a clone of the cluster, Reach never changes, and marks the point of the fork.
 	Reach uint64
 	// Missed is set during a recovery of the catalog. Its timelines are appended to Line when the next timeline is
 	// proposed.
@@ -83,7 +82,7 @@ func (s *Snapshot) MayBeginTimeline() bool {
 
 func (f *Fold) proposeTimeline(next Timeline) {
 	t := &f.now.archive.Timelines
-	if t.Line == nil && t.Missed.Choice == Unchosen { // timeline 0 has kept no Reach
+	if t.Line == nil && t.Missed.Choice == Unchosen { // Reach was not recorded for timeline 0
 		t.Reach = f.now.Revision()
 		for d := range f.now.Archived() {
 			t.Reach = max(t.Reach, d.Archived.Revision)

@@ -62,7 +62,8 @@ func (f *Fold) guessBackfills() {
 	}
 }
 
-// Except returns the nodes that are not among others, sorted and without duplicates; nil if there are none.
+// Except returns the nodes of the first list that are not in the second, sorted and without duplicates. It returns nil
+// if there are none.
 func Except(nodes, others []replication.NodeID) (rest []replication.NodeID) {
 	for _, n := range nodes {
 		if !slices.Contains(others, n) {
@@ -97,8 +98,8 @@ func (f *Fold) closeBackfill(c *StreamBackfilled) Outcome {
 	return Outcome{Desc: d}
 }
 
-// Backfilling lists the streams that have their new members, and whose Backfill is open or which wait for a recovery. The
-// system stream may be among them.
+// Backfilling lists the streams that already have their new members, but still have an open Backfill or wait for a
+// recovery. The system stream may be among them.
 func (s *Snapshot) Backfilling() (list []Desc) {
 	if s.backfill.Open && s.system.Old == nil {
 		list = append(list, s.SystemDesc())

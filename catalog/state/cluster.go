@@ -14,7 +14,7 @@ type ClusterChanged struct {
 	// To is the new value. An empty Name drops the cluster, and nil Addresses keep the addresses and the Number.
 	To Cluster
 	// Found means that no statement made the change: a node has reached the cluster, and reports its Number. Such a
-	// change has no effect if the cluster has other addresses, or a number, by then.
+	// change has no effect if the cluster's addresses have changed meanwhile, or if its number is already known.
 	Found bool
 }
 

@@ -46,7 +46,7 @@ func store[T any](c *coder, field *T, v T) {
 	}
 }
 
-// require makes reading fail unless ok.
+// require makes decoding fail if the given condition is false.
 func (c *coder) require(ok bool) {
 	if !ok {
 		c.in.Fail(ErrMalformed)

@@ -22,7 +22,7 @@ type Consumer struct {
 	// stream. A slot may outlive its stream. Any other consumer outlives its stream only if a recovery of the catalog
 	// loses the stream.
 	Stream replication.StreamID
-	Hold   bool     // Retention.Age does not trim what it has not read: see control/retention
+	Hold   bool     // Retention.Age does not trim entries that the consumer has not read: see control/retention
 	Plugin string   // the output plugin of a replication slot; "" for other consumers
 	Start  Position // the position at which it was created, bound or restarted
 	// StartID rises with each new Start. Acknowledgements with an earlier StartID are ignored.
@@ -112,7 +112,9 @@ func (f *Fold) startConsumer(e *replication.Entry, c *ConsumerStarted) Outcome {
 // addConsumer makes a new stream the log of a consumer.
 func (f *Fold) addConsumer(d *Desc, c Consumer) {
 	c.StartID, c.StartedAt, c.NamedAt = uint64(d.ID), d.CreatedAt, d.CreatedAt
-	for _, name := range c.FormerNames { // it is too late to reserve a name that another stream has
+	// If another stream already has a former name, it is too late to reserve that name, so the consumer is
+	// unconfirmed.
+	for _, name := range c.FormerNames {
 		if other, taken := f.now.Stream(name); taken && other.ID != c.Stream {
 			c.Unconfirmed = true
 		}

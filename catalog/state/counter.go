@@ -15,7 +15,7 @@ type Counter struct {
 	Name     string   `json:",omitempty"` // the name of its sequence; "" for the default name: see labels.go
 }
 
-// continues reports whether c is the counter old, under any name. Both may be nil.
+// continues reports whether c and old are the same counter, ignoring their names. Both may be nil.
 func (c *Counter) continues(old *Counter) bool {
 	if c == nil || old == nil {
 		return c == old
@@ -126,8 +126,8 @@ type NumbersReserved struct {
 	ID    replication.StreamID
 	Owner uint64
 	Count int64
-	// Doubted must still equal Counted.Doubted. If it is not 0, Greatest is the greatest number in the entries after
-	// Counted.Sure.
+	// The reservation applies only if Doubted still equals Counted.Doubted. If Doubted is not 0, Greatest is the
+	// greatest number in the entries after Counted.Sure.
 	Doubted  replication.EntryID
 	Greatest int64
 }

@@ -25,7 +25,8 @@ type SavedCounter struct {
 	CounterSpent int64 `json:",omitempty"`
 }
 
-// SaveCounter returns the counter of d. committed is an entry that was committed before s was read, or 0.
+// SaveCounter returns the counter of d. The parameter committed is the id of an entry that was committed before s was
+// read, or 0.
 func (s *Snapshot) SaveCounter(d *Desc, committed replication.EntryID) SavedCounter {
 	if _, counts := d.Schema.CounterIndex(); !counts || s.cluster < Version12 {
 		return SavedCounter{}

@@ -56,9 +56,9 @@ type Desc struct {
 	Counted       Counted        // zero unless the Schema has a Counter
 	Awaited       []string       // as in Inheritance, without the consumers that have been created since
 
-	// FormerRetention has the value of each limit before its latest change: NoLimit if the stream had none, and zero if the
-	// limit has never changed. CREATE OR ALTER recognizes an older definition by it. From Version9 to Version13, each
-	// ALTER of the stream copied the present limits here.
+	// FormerRetention has the value of each limit before its latest change: NoLimit if the stream had none, and zero
+	// if the limit has never changed. CREATE OR ALTER uses this field to recognize an outdated definition. From
+	// Version9 to Version13, each ALTER of the stream copied the present limits here.
 	FormerRetention Retention
 
 	// Redefined is the catalog version of the stream's last change that was marked as pending (pending_change.go), or

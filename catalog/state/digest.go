@@ -8,8 +8,8 @@ import (
 )
 
 // Digest returns a hash of everything in the catalog that affects the result of reading a stream, or 0 if there is no
-// such stream. Nodes compare digests to find out whether a read has to wait for a newer catalog. A needless
-// difference costs only that wait.
+// such stream. Nodes compare digests to find out whether a read has to wait for a newer catalog. If two digests differ
+// for a reason that does not affect the read, the only cost is that wait.
 func (s *Snapshot) Digest(id replication.StreamID) uint64 {
 	d, exists := s.byID.Get(id)
 	if !exists {
@@ -22,7 +22,8 @@ func (s *Snapshot) Digest(id replication.StreamID) uint64 {
 	}
 	if s.ClusterVersion() >= Version13 {
 		fmt.Fprintln(h, d.Access)
-		if d.Independent != On { // an independent stream must not need the catalog because some other role has changed
+		// An independent stream must keep working without the catalog, even after a change of some unrelated role.
+		if d.Independent != On {
 			fmt.Fprintln(h, s.rights.Version)
 		}
 	}

@@ -140,7 +140,7 @@ func (s *Snapshot) fork(d *Draft) *Fold {
 	return f
 }
 
-// Try applies a change on behalf of the role by, and returns the resulting view. It returns s itself if the change
+// Try applies a change on behalf of the given role, and returns the resulting view. It returns s itself if the change
 // fails or has no effect.
 func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	d := &Draft{lastNew: endProvisional}
@@ -150,7 +150,8 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	d.changes++
 	d.bytes += len(EncodeChange(s.cluster, 0, ch))
 	f, e := s.fork(d), &replication.Entry{ID: s.version}
-	switch ch := ch.(type) { // keep the old timestamp: a later one would hide changes that rows have missed
+	// Keep the schema's old timestamp. With a later one, rows that have missed an earlier change would go unnoticed.
+	switch ch := ch.(type) {
 	case *ColumnsRedefined:
 		e.AppendedAt = s.changedAt(ch.ID)
 	case *ColumnsAltered:
@@ -241,9 +242,9 @@ func (d *Draft) noteAccess(view *Snapshot, id replication.StreamID) {
 	}
 }
 
-// MeansSame reports whether it is safe to run the draft's statements again on base: their names must still refer to
-// the streams that they changed the first time. It returns false for a draft that drops or renames a table, a column
-// or a role, because that name may now belong to an object that the client has never seen.
+// MeansSame reports whether it is safe to run the draft's statements again on base. The names in those statements must
+// still refer to the streams that they changed the first time. It returns false for a draft that drops or renames a
+// table, a column or a role, because that name may now belong to an object that the client has never seen.
 func (d *Draft) MeansSame(base *Snapshot) bool {
 	hasName := func(id replication.StreamID, name string) bool {
 		now, exists := base.byID.Get(id)
@@ -366,8 +367,8 @@ func (t DraftTable) Creation() StreamCreated {
 	return created
 }
 
-// Entry returns the change that commits the draft, which must not be empty. commit is 0 unless the commit was
-// prepared. nameless maps the provisional id of each prepared table to its real id.
+// Entry returns the change that commits the draft, which must not be empty. The parameter commit is 0 unless the
+// commit was prepared. The parameter nameless maps the provisional id of each prepared table to its real id.
 func (d *Draft) Entry(commit CommitID, nameless map[replication.StreamID]replication.StreamID) *TablesChanged {
 	all := d.netEffect()
 	all.Commit = commit

@@ -34,7 +34,9 @@ func draftPlace(id replication.StreamID) replication.StreamID {
 
 // copyOrNewMap returns a map that the caller may change. m may be nil.
 func copyOrNewMap[V any](m sortedMap[replication.StreamID, V]) sortedMap[replication.StreamID, V] {
-	const degree = 4 // small nodes, because each statement copies a path of them, which a savepoint may keep
+	// The tree's nodes are small, because each statement copies one path of nodes, and a savepoint may keep the copies
+	// alive.
+	const degree = 4
 	if m == nil {
 		return btree.NewMap[replication.StreamID, V](degree)
 	}

@@ -66,7 +66,8 @@ type StreamDump struct {
 	SavedCounter
 }
 
-// Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.
+// Dump returns all that a backup needs of s, including the password verifiers. The parameter began is a time before s
+// was read.
 func (s *Snapshot) Dump(began time.Time) *Dump {
 	d := &Dump{ClusterDump: ClusterDump{
 		Began:       began.UTC().Truncate(time.Microsecond),
@@ -109,7 +110,7 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 	access := s.rights.DumpAccess(d.Access)
 	replicas := max(len(d.Config.Members), d.Recovery.TargetReplicas)
 	if d.Recovery.Survivors == nil && d.Recovery.TargetReplicas == replicasDefault {
-		replicas = 0 // it was created with the default while there were too few nodes
+		replicas = 0 // the stream was created with the default number while there were too few nodes
 	}
 	return StreamDump{
 		Name: d.Name, ID: d.ID, Created: d.CreatedAt, Replicas: replicas, LeaseMS: d.Lease.Milliseconds(),

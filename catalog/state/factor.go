@@ -15,7 +15,7 @@ func (s *Snapshot) Factor(d Desc) int {
 	case d.ID == replication.SystemStream && s.widest > 0 && s.widest <= s.nodesFor(&d):
 		wanted = s.widest
 	case wanted == 0:
-	case d.ID == replication.SystemStream: // three are enough if the cluster stays smaller than it was
+	case d.ID == replication.SystemStream: // if the cluster stays smaller than it was, three replicas are enough
 		wanted = min(wanted, cmp.Or(s.widest, replicasDefault))
 	case d.Recovery.Survivors == nil && !d.PendingMove.Reverted:
 		wanted = min(wanted, s.nodesFor(&d))
@@ -45,7 +45,7 @@ func (s *Snapshot) ActiveNodes() (nodes int) {
 }
 
 // lacking returns the next moves for the streams that are not moving, but have fewer replicas than their Factor or a
-// reverted PendingMove. It leaves out the streams that evacuate lists.
+// reverted PendingMove. It leaves out the streams that the method evacuate handles.
 func (t *topology) lacking() (moves []Move) {
 	s := t.snapshot
 	lacks := func(d *Desc) bool {

@@ -39,8 +39,8 @@ func (s *Schema) IsNull(data []byte, column int) bool {
 	return s.Columns[column].Value(field) == nil
 }
 
-// Repeats reports whether the rows stored and retry may come from the same INSERT, under any of the schemas that the
-// stream has had.
+// Repeats reports whether a stored row and a retried row may come from the same INSERT, under any of the schemas that
+// the stream has had.
 //
 // given is the set of columns for which the statement gave values. The zero Set stands for all columns, because older
 // nodes do not send the set. Dropped columns are ignored. For a column that is not given, stored may have any of the

@@ -96,7 +96,7 @@ func (f *Fold) Position() replication.Position {
 // Snapshot returns an immutable copy of the current catalog.
 func (f *Fold) Snapshot() *Snapshot { return new(f.now.copied(false)) }
 
-// copied returns s with its own copy-on-write copies of all trees. See copyMap for shared.
+// copied returns s with its own copy-on-write copies of all trees. copyMap explains the parameter shared.
 func (s Snapshot) copied(shared bool) Snapshot {
 	s.byName = copyMap(s.byName, shared)
 	s.byID = copyMap(s.byID, shared)
@@ -299,7 +299,9 @@ func (f *Fold) create(e *replication.Entry, c *StreamCreated) Outcome {
 	if err := f.now.checkNames("create", new(Desc), &Desc{Name: c.Name, Schema: c.Schema, Consumer: c.Consumer}); err != nil {
 		return Outcome{Err: err}
 	}
-	if c.Reads != "" { // a rename before the consumer exists would not reserve the former name
+	// The stream must still have its name. A rename that came before this entry has not reserved the former name for
+	// the consumer.
+	if c.Reads != "" {
 		if _, ok := f.meant(c.Consumer.Stream, c.Reads); !ok {
 			return Outcome{Err: Invalid("The stream was renamed while the statement ran.", "Repeat the statement.")}
 		}
@@ -499,7 +501,7 @@ func (f *Fold) put(d *Desc) {
 	list(f.now.recovering, d, d.IsRecovering())
 }
 
-// list adds d to an index of streams if on is true, and removes it otherwise.
+// list adds d to an index of streams, or removes d from that index if the boolean argument is false.
 func list(streams sortedMap[replication.StreamID, *Desc], d *Desc, on bool) {
 	if on {
 		streams.Set(d.ID, d)
@@ -508,7 +510,8 @@ func list(streams sortedMap[replication.StreamID, *Desc], d *Desc, on bool) {
 	}
 }
 
-// load updates the number of replicas on each of d's nodes. by is 1 to add d's replicas, and -1 to remove them.
+// load updates the number of replicas on each of d's nodes. The last argument is 1 to add d's replicas, and -1 to
+// remove them.
 func (f *Fold) load(d *Desc, by int) {
 	for _, m := range d.Config.Nodes() {
 		f.now.streams.Set(m, f.now.StreamsOn(m)+by)

@@ -14,7 +14,7 @@ type Follows struct {
 	Replicas bool // the consumer has as many replicas as its stream, but at least three
 }
 
-// after returns the Follows of the consumer d after a statement has changed its placement.
+// Follows.after returns the Follows that the consumer d has once a statement has changed its placement.
 func (f Follows) after(d *Desc, to Placement) Follows {
 	if to.Members != nil {
 		return Follows{}
@@ -112,8 +112,8 @@ func (s *Snapshot) inherit(req *CreateRequest, v View) Follows {
 }
 
 // followedNow returns the regions that a statement gives to a consumer that follows its stream. If those regions have
-// too few usable nodes for the replicas, it returns fallback, so that the statement does not fail. The planner moves
-// the consumer later.
+// too few usable nodes for the replicas, it returns the fallback regions, so that the statement does not fail. The
+// planner moves the consumer later.
 func (s *Snapshot) followedNow(c *Consumer, replicas int, fallback []string, v View) []string {
 	stream, _ := s.StreamByID(c.Stream)
 	t := s.topology(v)
@@ -124,7 +124,7 @@ func (s *Snapshot) followedNow(c *Consumer, replicas int, fallback []string, v V
 	return regions
 }
 
-// following returns the change that gives a consumer the placement of its stream; or nil if the consumer already has
+// following returns the change that gives a consumer the placement of its stream, or nil if the consumer already has
 // that placement. ok is false if there are too few nodes for the change.
 func (t *topology) following(d *Desc) (p *PlaceAltered, ok bool) {
 	if d.Consumer == nil || d.Config.Old != nil || d.IsRecovering() {
@@ -147,7 +147,8 @@ func (t *topology) following(d *Desc) (p *PlaceAltered, ok bool) {
 	// Like a new consumer, this one accepts fewer replicas in regions with too few nodes, but never fewer than its
 	// stream has.
 	replicas := min(wanted, max(t.snapshot.nodesFor(&next), len(stream.Config.Members)))
-	if replicas < wanted && !d.Follows.Replicas { // the number that a statement asked for does not fit there
+	// A statement has set the number of replicas, and those regions have too few nodes for it.
+	if replicas < wanted && !d.Follows.Replicas {
 		return nil, false
 	}
 	members, _ := t.place(request{Desc: &next, replicas: replicas, margin: growthMargin})

@@ -84,7 +84,7 @@ type Forecast struct {
 	Stopped  []string // streams that cannot move, because they have no majority
 	NoNode   []string // streams that stay, because no other node is allowed
 	NoRoom   []string // streams that stay for lack of room
-	Missing  uint64   // the sum of Missing over Fills
+	Missing  uint64   // the sum of the field Missing in all Fills
 	Fills    []Fill   // for each remaining node that has reported its space, sorted by name
 }
 

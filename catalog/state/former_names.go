@@ -39,8 +39,8 @@ func (f *Fold) reserveName(stream *Desc) {
 	}
 }
 
-// checkReserved returns an error if a name is reserved for a stream other than taker. taker is the stream that wants
-// the name, or 0 for a new stream.
+// checkReserved returns an error if a name is reserved for another stream. The parameter taker is the stream that
+// wants the name, or 0 for a new stream.
 func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (err error) {
 	if err := s.checkPendingName(op, r, taker); err != nil || r.Consumer {
 		return err
@@ -79,8 +79,8 @@ func (s *Schema) hasTaken(former FormerColumn) bool {
 	return i >= 0 && i != former.Index
 }
 
-// formerColumnsWith returns the FormerColumns that d would have with the schema to, which must extend d's schema. The
-// result is a new list.
+// formerColumnsWith returns the FormerColumns that d would have with the given schema, which must extend d's schema.
+// The result is a new list.
 func (d *Desc) formerColumnsWith(to *Schema) []FormerColumn {
 	list := slices.Clone(d.FormerColumns)
 	for i, c := range d.Schema.Columns {
@@ -110,7 +110,8 @@ func (d *Desc) passedName() (name string, ok bool) {
 //  1. Column a is renamed to b, and a new column a is added. Node B is cut off, and has heard of neither.
 //  2. An INSERT on B gives a value for a, which B puts into b.
 //
-// The sequencer refuses the rows of a statement that has missed a redefinition (S10). A drop is one already.
+// The sequencer refuses the rows of a statement that has missed a redefinition (S10). Dropping a column always counts
+// as a redefinition.
 func (d *Desc) redefineFormerHolders(to *Schema, now int64) *Schema {
 	to = to.clone()
 	for _, former := range d.formerColumnsWith(to) {

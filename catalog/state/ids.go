@@ -80,7 +80,7 @@ func (ch *IDsSkipped) format(c *coder) { uvarint(c, &ch.UpTo) }
 func (f *Fold) skipIDs(c *IDsSkipped) Outcome {
 	s := &f.now
 	s.skipped += c.UpTo - min(c.UpTo, s.lastID())
-	// Only during the search: afterwards, a missing stream may have been created and dropped.
+	// Raise lastLost only during the search. Afterwards, a stream may be missing because it was created and dropped.
 	if _, searching := s.Searching(); searching {
 		s.lastLost = max(s.lastLost, c.UpTo)
 	}

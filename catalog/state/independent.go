@@ -35,7 +35,7 @@ func (s *Snapshot) Witnesses(names ...Ref) (logs []Desc, ok bool) {
 		}
 	}
 	for i := range logs {
-		if logs[i].IsRecovering() { // its true members are not known
+		if logs[i].IsRecovering() { // the true members of a recovering stream are not known
 			return nil, false
 		}
 	}

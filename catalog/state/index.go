@@ -46,14 +46,14 @@ type IndexMethod string
 const (
 	Hash  IndexMethod = "hash"  // a hash of each value
 	BRIN  IndexMethod = "brin"  // the least and the greatest value of each block of entries
-	BTree IndexMethod = "btree" // what Hash and BRIN store
+	BTree IndexMethod = "btree" // both what Hash stores and what BRIN stores
 )
 
 // Limits of indexes.
 const (
 	IndexesMax    = 16      // indexes on one stream
 	PartsMax      = 32      // parts in all indexes of one stream
-	ExpressionMax = 2000    // bytes of an Expression, in which a column counts as one
+	ExpressionMax = 2000    // the maximum size of an Expression in bytes; a column counts as one byte
 	IndexIDs      = 1 << 30 // leaves two bits of an OID free
 )
 
@@ -148,7 +148,7 @@ func (list Indexes) Sum() uint64 {
 	return h.Sum64()
 }
 
-// Check returns an error unless a stream can have the indexes.
+// Check returns an error unless the list is a valid set of indexes for a stream.
 func (list Indexes) Check() error {
 	list = list.Created()
 	var comments []string

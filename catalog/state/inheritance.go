@@ -17,8 +17,8 @@ type Inheritance struct {
 	CounterSure    replication.EntryID `json:",omitempty"`
 	CounterTrusted bool                `json:",omitempty"`
 	// Awaited names the consumers that the restore creates once the stream has its name. No other session may create
-	// them: a reader's CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the position in the
-	// backup.
+	// those consumers, because a reader's CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the
+	// position in the backup.
 	Awaited []string `json:",omitempty"`
 	// RemovedRetention becomes the stream's FormerRetention. It needs Version13.
 	RemovedRetention Retention `json:",omitzero"`

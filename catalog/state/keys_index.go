@@ -39,9 +39,9 @@ func (d *Desc) renameKeyIndexes(old *Schema) {
 	}
 }
 
-// passKeyNames is called after the indexes in former may have been dropped. If another table has a key with the name
-// of such an index, that key's index gets the freed name. This is not part of put, because put also loads a saved
-// fold one stream at a time, and any name may look free then.
+// passKeyNames is given a list of indexes that may just have been dropped. If another table has a key with the name of
+// such an index, that key's index gets the freed name. This is not part of put, because put also loads a saved fold
+// one stream at a time, and any name may look free then.
 func (f *Fold) passKeyNames(former Indexes) {
 	for _, x := range former {
 		if x.Key == 0 || has(f.now.indexNames, x.Name) {

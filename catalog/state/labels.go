@@ -88,8 +88,8 @@ func (s *Schema) NameCounter(table, name string) {
 	}
 }
 
-// keepNames adjusts the schema next for a rename of the table old, or of one of its columns. The default names of the
-// key and the counter are derived from those names, so keepNames stores their old names to keep them. A counter that
+// keepNames adjusts a table's new schema when the table or one of its columns is renamed. The default names of the key
+// and the counter are derived from those names, so keepNames stores their old names to keep them. A counter that
 // shares its name with another counter gets its default name instead, since a rename is the only way to tell the two
 // apart.
 func (s *Snapshot) keepNames(old *Desc, table string, next *Schema) *Schema {
@@ -146,7 +146,7 @@ func (s *Schema) checkLabels() error {
 	return checkComments(comments, "a stream, its columns and its unique indexes")
 }
 
-// CheckComment returns an error if no object can have a comment.
+// CheckComment returns an error unless text is valid as the comment of an object.
 func CheckComment(text string) error { return checkComments([]string{text}, "an object") }
 
 func checkComments(comments []string, on string) error {

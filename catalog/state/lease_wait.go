@@ -14,8 +14,8 @@ import (
 // whose time is over ends the lease wait in the catalog. Otherwise a node would wait again after each restart.
 
 // LeaseBound is the longest lease that the stream has ever had as its option, or that LeaseNoted has recorded. A
-// writer relies on a longer lease only as far as every member has granted it (engine.Claim.Assured). Any survivor of a
-// recovery then knows that lease, and waits for it.
+// writer relies on a longer lease only if every member has granted that lease (engine.Claim.Assured). Any survivor of
+// a recovery then knows that lease, and waits for it.
 func (d Desc) LeaseBound() time.Duration { return max(d.Lease, d.FormerLease) }
 
 // keepLeases records in d, a stream's new description, that leases from before the change may still be running. That

@@ -28,7 +28,7 @@ type ListError struct {
 
 func (e *ListError) Error() string { return fmt.Sprintf("There may be %d %s.", e.Most, e.Of) }
 
-// check returns e as an error if a list has too many items.
+// check returns e as an error if the given number of items is too large for the list.
 func (e ListError) check(items int) error {
 	if items <= e.Most {
 		return nil
@@ -36,8 +36,8 @@ func (e ListError) check(items int) error {
 	return &api.Error{Op: "check", Kind: api.KindInvalid, Detail: e.Error(), Hint: e.Hint, Err: &e}
 }
 
-// CheckNames returns an error if list has an invalid name, or more than most names. of describes the list in the
-// error.
+// CheckNames returns an error if the list has an invalid name, or more names than the given maximum. The string
+// argument describes the list in the error message.
 func CheckNames(list []string, of string, most int) error {
 	err := ListError{of, most, "List fewer names."}.check(len(list))
 	for i := 0; i < len(list) && err == nil; i++ {

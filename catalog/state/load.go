@@ -28,9 +28,9 @@ type burden struct {
 }
 
 const (
-	// replicasMargin and fillMargin are the least that a move for balance has to gain, as a fraction of the mean
-	// load. They keep nodes with about equal loads from exchanging replicas. fillMargin is larger because the sizes
-	// of replicas are estimates, and moving bytes costs more.
+	// replicasMargin and fillMargin are the least that a move for balance has to gain, as a fraction of the mean load.
+	// Without these margins, nodes with about equal loads would exchange replicas. fillMargin is larger because the
+	// sizes of replicas are estimates, and moving bytes costs more.
 	replicasMargin = 0.05
 	fillMargin     = 0.1
 	// bytesMin is the average number of bytes per node below which placement ignores how full the disks are.
@@ -38,7 +38,8 @@ const (
 	// copyWeight is what a copy in progress adds to a node's load. It spreads the replicas of a lost node over many
 	// other nodes, so that they are rebuilt sooner.
 	copyWeight = 0.01
-	// busyWeight ranks a node last while it is already receiving copiesAtOnce replicas.
+	// busyWeight is added to the weight of a node that is already receiving copiesAtOnce replicas, so that it ranks
+	// last.
 	busyWeight = 1e6
 	// Copying a replica of up to smallBytes counts as the fraction smallEffort of copying a large one.
 	smallBytes  = 1 << 20
@@ -158,7 +159,7 @@ func (t *topology) expect(d *Desc, members []replication.NodeID) {
 	}
 }
 
-// book adds bytes that a node is going to receive to its load.
+// book increases a node's load by the bytes that the node is going to receive.
 func (t *topology) book(s *site, bytes float64) {
 	s.bytes += bytes
 	s.free -= bytes
@@ -184,7 +185,8 @@ func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 		urgent, margin := large && from.isOvergrown(), balanceMargin
 		if !large && from.nearlyFull {
 			urgent = true
-			if !d.usesReserve() { // with a lower margin, a consumer would fit on another full node
+			// A consumer's log keeps the wider margin. Otherwise it would seem to fit on another full node.
+			if !d.usesReserve() {
 				margin = noMargin
 			}
 		}
@@ -209,8 +211,8 @@ func (s *site) isOvergrown() bool {
 	return s.measured && s.capacity < (beginReserves-1)*s.reserve+float64(1+growthMargin)*s.bytes
 }
 
-// movedOff returns the members of d with the node from replaced by another. ok is false if no node has room for the
-// replica without making the spread worse.
+// movedOff returns the members of d with the given node replaced by another one. ok is false if no node has room for
+// the replica without making the spread worse.
 func (t *topology) movedOff(d *Desc, from replication.NodeID, m margin) (members []replication.NodeID, ok bool) {
 	r := request{Desc: d, replicas: len(d.Config.Members), keep: true, without: []replication.NodeID{from}, margin: m}
 	members, shortage := t.place(r)

@@ -50,7 +50,8 @@ var ErrMovedOn = &api.Error{Op: "alter", Kind: api.KindMoving, Detail: "Another 
 // known.
 var errRecovering = &api.Error{Op: "alter", Kind: api.KindMoving, Detail: "The stream is being recovered.", Hint: "walle.changes shows what the recovery waits for."}
 
-// follows returns an error unless d still has the configuration with the number from, and can move to members.
+// Fold.follows returns an error unless d's configuration still has the given number, and d can move to the given
+// members.
 func (f *Fold) follows(d *Desc, from replication.ConfigNumber, members []replication.NodeID) error {
 	for _, m := range members {
 		if f.now.nodeIndex(m) < 0 {
@@ -97,9 +98,9 @@ func (f *Fold) move(c *StreamMoved) Outcome {
 	return Outcome{Desc: d}
 }
 
-// changeNode changes a node's state, and resets its purge times (see catalog.Statements.ChangeNode). A dropped node
-// frees its name at once, because in a cluster of three nodes the replacement has to join before the replicas can
-// move.
+// changeNode changes a node's state, and resets its purge times (see catalog.Statements.ChangeNode). The name of a
+// dropped node is free at once, because in a cluster of three nodes the replacement has to join before the replicas
+// can move.
 func (f *Fold) changeNode(c *NodeChanged) Outcome {
 	i := f.now.nodeIndex(c.ID)
 	if i < 0 {

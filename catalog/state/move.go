@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// PlaceChange returns the change that leads from d to next, and reports whether it changes anything. to is the
-// placement that the statement asked for. Unless to gives a number of replicas, a stream with too few replicas keeps
-// its target, and gets more replicas when nodes are available.
+// PlaceChange returns the change that leads from d to next, and reports whether it changes anything. The Placement is
+// the one that the statement asked for. Unless it gives a number of replicas, a stream with too few replicas keeps its
+// target, and gets more replicas when nodes are available.
 func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
 	p = &PlaceAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions, Follows: next.Follows}
 	if next.Config.Number != d.Config.Number {
@@ -38,7 +38,7 @@ func (s *Snapshot) givesWay(d Desc, v View) bool {
 		len(d.Config.Old) == len(d.Config.Members) && !slices.ContainsFunc(d.Config.Old, mustLeave)
 }
 
-// Moved returns d as it would be after a statement that asks for the placement to. If d is already moving and Moved
+// Moved returns d as it would be after a statement that asks for the given placement. If d is already moving and Moved
 // returns no error, the statement overrides that move, and the caller has to revert the move first.
 func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 	if s.givesWay(d, v) {
@@ -91,13 +91,13 @@ func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
 	return d.with(d.Config.Old, nil), nil
 }
 
-// with returns d with a new configuration, which has the next number and the given members.
+// Desc.with returns a copy of d in a new configuration, which has the next number and the given members.
 func (d Desc) with(members, old []replication.NodeID) Desc {
 	d.Config = replication.Configuration{Number: d.Config.Number + 1, Members: members, Old: old, Recovered: d.Config.Recovered}
 	return d
 }
 
-// Step returns the change that leads to d's configuration. named is as in StreamMoved.
+// Step returns the change that leads to d's configuration. The argument sets StreamMoved.Named.
 func (d Desc) Step(named string) *StreamMoved {
 	return &StreamMoved{ID: d.ID, Named: named, From: d.Config.Number - 1, Members: d.Config.Members, Old: d.Config.Old, Pinned: d.Pinned}
 }
@@ -106,7 +106,7 @@ func (d Desc) Step(named string) *StreamMoved {
 func (s *Snapshot) NodeNames(nodes []replication.NodeID) string {
 	var names []string
 	for _, id := range nodes {
-		n, _ := s.NodeByID(id) // the fold keeps the members of every stream
+		n, _ := s.NodeByID(id) // the lookup succeeds, because the fold never forgets a node that is a member of a stream
 		names = append(names, quote.Line(n.Name))
 	}
 	slices.Sort(names)

@@ -50,7 +50,7 @@ func (s *Snapshot) ColumnKnownAs(d Desc, name string) int {
 	return -1
 }
 
-// noteName records that entry e has renamed a stream, or has dropped it if to is "".
+// noteName records that entry e has renamed a stream, or has dropped it if the new name is "".
 func (f *Fold) noteName(e *replication.Entry, d *Desc, to string) {
 	if f.now.cluster >= Version6 && d.Consumer == nil {
 		f.noteChange(e, d, NameChange{From: d.Name, To: to})

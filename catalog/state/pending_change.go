@@ -94,7 +94,8 @@ const HintPending = "The change completes by itself when these nodes can be reac
 // ErrNamePending is in the chain of the error about a name that a pending change keeps reserved.
 var ErrNamePending = errors.New("a pending change keeps the name reserved")
 
-// checkPendingName returns an error if a log other than taker may still be used under a name that it has lost.
+// checkPendingName returns an error if the log taker wants a name that another log has lost, but under which that
+// other log may still be used.
 func (s *Snapshot) checkPendingName(op string, name Ref, taker replication.StreamID) error {
 	for _, p := range s.PendingFor(name) {
 		if p.ID != taker {
@@ -120,7 +121,8 @@ func (s *Snapshot) mayBeConfirmed(d *Desc) bool {
 }
 
 // markPending marks the current entry as a pending change of d, if d needs that, and returns the mark for the entry's
-// Outcome. d is the new description, which the caller has yet to store. lost are the names that the entry takes away.
+// Outcome. d is the new description, which the caller has yet to store. The parameter lost lists the names that the
+// entry takes away.
 func (f *Fold) markPending(d *Desc, lost ...Ref) []PendingChange {
 	p, marked := f.now.pending.Get(d.ID)
 	if !marked && !f.now.mayBeConfirmed(d) {

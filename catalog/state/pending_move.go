@@ -59,12 +59,12 @@ func (d Desc) asked(p *PlaceAltered, cluster ClusterVersion) Desc {
 	return d
 }
 
-// afterStep returns d with its PendingMove updated, after a step from the configuration old. stated says that a
-// statement made the step.
+// afterStep returns d with its PendingMove updated, after a step away from the given configuration. The parameter
+// stated is true if a statement made the step.
 func (d Desc) afterStep(old replication.Configuration, stated bool) Desc {
 	switch r := d.PendingMove; {
 	case r.Members == nil || d.Config.Old != nil:
-	case stated: // CANCEL
+	case stated: // a statement made the step, so it is a CANCEL
 		d.Recovery.TargetReplicas, d.Pinned, d.Regions = r.before.replicas, r.before.pinned, r.before.regions
 		d.Follows, d.PendingMove = r.before.follows, PendingMove{}
 	case r.Reverted: // the step belongs to another change, such as a repair

@@ -102,7 +102,7 @@ func (s *Snapshot) chosen(d Desc, to Placement, v View) ([]replication.NodeID, e
 		return nil, Invalid(fmt.Sprintf("%s, and %d%s can take them.",
 			plural.Count(replicas, "replica needs a node", "replicas need as many nodes"), usable, where), s.NodesHint())
 	}
-	// A statement never fails for lack of room.
+	// A statement never fails for lack of room, so the shortage is ignored.
 	members, _ := t.place(request{Desc: &d, replicas: replicas, margin: growthMargin})
 	return members, nil
 }

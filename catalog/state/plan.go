@@ -13,8 +13,8 @@ const (
 	copiesAtOnce = 8
 	// extraAtOnce is like copiesAtOnce, for moves that only improve the spread or the balance.
 	extraAtOnce = 4
-	// These two limit the work of one plan. lookedAt is how many streams the plan tries to improve. choicesMax is how
-	// often each part of the plan may choose nodes. The next plan continues where this one stopped.
+	// These two constants limit the work of one plan. lookedAt is how many streams the plan tries to improve.
+	// choicesMax is how often each part of the plan may choose nodes. The next plan continues where this one stopped.
 	lookedAt   = 2000
 	choicesMax = 400
 )
@@ -110,7 +110,7 @@ func (t *topology) redirected(d Desc) (next Desc, ok bool) {
 	case len(members) == r.replicas && !shortage.Exists():
 		return d.with(members, d.Config.Old), true
 	case t.where(gone, func(s *site) bool { return s.lost || !slices.Contains(d.Config.Old, s.id) }) == nil:
-		return d, false // only old members are absent, and the change can end without them
+		return d, false // only old members are absent, and the change can finish without them
 	}
 	return d.with(d.Config.Old, nil), true
 }
@@ -138,7 +138,8 @@ func (t *topology) resume(streams sortedMap[replication.StreamID, *Desc], from *
 	})
 }
 
-// improve moves consumers to follow their streams, and moves other replicas wherever improved finds a better node.
+// improve moves consumers to follow their streams, and moves other replicas whenever the method improved finds a
+// better node.
 func (t *topology) improve(from *replication.StreamID) {
 	t.resume(t.snapshot.byID, from, func(d *Desc) {
 		if p, ok := t.following(d); ok {

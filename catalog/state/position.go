@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// NextNeeded returns the next entry that a consumer needs, in a stream whose first entry is first. The result is
-// below first only for a lost reader, which is one whose next entry has been trimmed. Such a reader holds back no
+// NextNeeded returns the next entry that a consumer needs, given the first entry of its stream. The result is below
+// that entry only for a lost reader, which is one whose next entry has been trimmed. Such a reader holds back no
 // trims. In two cases, a consumer needs the remaining entries although it is lost:
 //
 //   - It has workers, because one trimmed job does not make the others worthless.
@@ -115,8 +115,8 @@ type Progress struct {
 	Rewound bool      // the stream was recovered after that entry, so its Backlog may count lost entries
 }
 
-// IsLost reports whether a consumer cannot continue because entries that it needs have been trimmed. first is the
-// stream's first entry. Workers do not need the entries that they have already tried.
+// IsLost reports whether a consumer cannot continue because entries that it needs have been trimmed. The argument is
+// the stream's first entry. Workers do not need the entries that they have already tried.
 func (p Progress) IsLost(first replication.EntryID) bool { return max(p.Entry+1, p.Needed) < first }
 
 // LastAck returns when an entry was last acknowledged; zero if none was since the Start. The log of workers also records
@@ -137,8 +137,8 @@ func (s *Snapshot) StartOf(c *Consumer) replication.EntryID {
 	return stream.rewound(c.Start).Entry
 }
 
-// Progress returns the progress of a consumer whose log ends with ack, which was appended at the time at. ok is false
-// if the consumer was dropped.
+// Progress returns the progress of a consumer whose log ends with the given acknowledgement, appended at the given
+// time. ok is false if the consumer was dropped.
 func (s *Snapshot) Progress(log replication.StreamID, ack Ack, at time.Time) (p Progress, ok bool) {
 	if p.Log, ok = s.StreamByID(log); !ok {
 		return p, false

@@ -207,7 +207,8 @@ func redefinedBy(c Change) (ids []replication.StreamID) {
 	case *StreamDropped:
 		ids = append(ids, c.ID)
 	case *StreamAltered:
-		if !c.onlyMoves() { // moves pass the mark: a planner that waited for one stream would repair no other
+		// Moves ignore the mark. Otherwise the planner would wait for one stream, and repair no other meanwhile.
+		if !c.onlyMoves() {
 			ids = append(ids, c.ID)
 		}
 	case *StreamDefined:

@@ -27,7 +27,7 @@ func (f *Fold) countOwned(role rights.OID, more int) {
 	}
 }
 
-// checkQuota returns an error if owning more additional streams would exceed a role's quota.
+// checkQuota returns an error if the given number of additional streams would exceed a role's quota.
 func (s *Snapshot) checkQuota(role rights.OID, more int) error {
 	r, ok := s.rights.ByOID(role)
 	if !ok || more <= 0 || r.MaxStreams() == rights.NoLimit || s.Owned(role)+more <= r.MaxStreams() {

@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Every choice of nodes is a call of place: for CREATE, ALTER and a restore, for a drain, a repair and balance, and
-// for their EXPLAIN. place picks one node at a time, each time the one with the best rank. Hosts lie within zones,
-// and zones within regions, so this greedy method finds the best spread.
+// The method place makes every choice of nodes: for CREATE, ALTER and a restore, for drains, repairs and balancing,
+// and for EXPLAIN. It picks one node at a time, each time the one with the best rank. Hosts lie within zones, and
+// zones within regions, so this greedy method finds the best spread.
 
 // request asks for the members of a stream.
 type request struct {
@@ -31,8 +31,8 @@ type rank struct {
 	abroad   bool     // the replica would give the majority to another region than the stream's home
 	fit      fit
 	weight   float64 // the node's load, or the bytes that it lacks
-	// lot breaks ties. It is a hash of the names, so that streams that are placed at the same time get different
-	// nodes.
+	// The field lot breaks ties. It is a hash of the names, so that streams that are placed at the same time get
+	// different nodes.
 	lot uint64
 }
 
@@ -54,7 +54,8 @@ func (a *rank) less(b *rank) bool {
 	return a.lot < b.lot
 }
 
-// class says whether a node may hold a replica of a stream. After never, the classes are in order of preference.
+// class says whether a node may hold a replica of a stream. The first class, never, rules a node out. The other
+// classes are in order of preference.
 type class uint8
 
 const (
@@ -81,18 +82,18 @@ func (t *topology) place(r request) ([]replication.NodeID, Shortage) {
 	}
 	roomy := t.choose(r, true)
 	switch {
-	case r.Config.Members == nil: // a new stream cannot wait
+	case r.Config.Members == nil: // a new stream cannot wait for room
 	case t.shortage(r.Desc, roomy, r.margin).Exists(), !t.canSettleFor(r, roomy, best):
 		return best, shortage
 	}
 	return roomy, Shortage{}
 }
 
-// canSettleFor reports whether the stream should move to members, which have room, instead of waiting until the best
-// members have room.
+// canSettleFor reports whether the stream should move to the given members, which have room now, instead of waiting
+// until the best members have room.
 func (t *topology) canSettleFor(r request, members, best []replication.NodeID) bool {
 	if r.keep && len(Except(members, r.Config.Nodes())) < len(Except(best, r.Config.Nodes())) {
-		return false // members include a node that must be left, so their spread looks too good
+		return false // the members include a node that the stream has to leave, so their spread is misleading
 	}
 	for _, m := range members {
 		sameRegion := func(b replication.NodeID) bool { return t.site(b).region == t.site(m).region }
@@ -148,8 +149,8 @@ func (t *topology) choose(r request, roomFirst bool) []replication.NodeID {
 	return members
 }
 
-// trustUnlocated moves the nodes of class unlocated into class other, and reports whether there were any. A node that
-// may share a zone with a member is better than one that certainly shares a host.
+// trustUnlocated moves the nodes of class unlocated into the class named "other", and reports whether there were any.
+// A node that may share a zone with a member is better than one that certainly shares a host.
 func (t *topology) trustUnlocated() (found bool) {
 	for i, c := range t.class {
 		if c == unlocated {
@@ -159,8 +160,8 @@ func (t *topology) trustUnlocated() (found bool) {
 	return found
 }
 
-// pick returns the index of the node with the best rank, or -1 if no node is left. near is the pinned member to stand
-// in for, or nil.
+// pick returns the index of the node with the best rank, or -1 if no node is left. The parameter near is the pinned
+// member that needs a stand-in, or nil.
 func (t *topology) pick(r request, near *site, roomFirst bool) int {
 	name, share, need := xxhash.Sum64String(r.Name), t.shareOf(r.Desc), t.needOf(r.Desc, r.margin)
 	home := t.homeOf(r.Desc)

@@ -55,7 +55,8 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	}
 	f.now.cluster = max(f.now.cluster, written)
 	survivor, _ := f.now.NodeByID(c.Survivor)
-	survivor.Newest = max(survivor.Newest, written) // it has written this entry, but its announcement may be lost
+	// The survivor has written this entry, so it supports this version, even if its announcement was lost.
+	survivor.Newest = max(survivor.Newest, written)
 	f.putNode(survivor)
 	f.now.unseen += RecoveryGap
 	f.now.archive.Timelines.end()
@@ -87,7 +88,8 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	for _, old := range f.now.byID.Values() {
 		if c.ComparesCopies {
 			d := *old
-			if f.now.cluster >= Version14 { // the limits count as removed, so that CREATE OR ALTER neither sets them nor fails
+			// The limits are recorded as removed, so that CREATE OR ALTER neither sets them again nor fails.
+			if f.now.cluster >= Version14 {
 				d.FormerRetention.Age = formerLimit(d.FormerRetention.Age, d.Retention.Age, 0)
 				d.FormerRetention.Bytes = formerLimit(d.FormerRetention.Bytes, d.Retention.Bytes, 0)
 			}
@@ -139,8 +141,9 @@ func (s *Snapshot) DroppedSince(old *Snapshot, hosted []replication.StreamID) (d
 	return dropped
 }
 
-// SameRecovery reports whether two snapshots follow the same last recovery of the catalog, or none. Counting recoveries
-// is not enough: one that starts from a node that has missed another begins a second history.
+// SameRecovery reports whether two snapshots follow the same last recovery of the catalog, or none. Counting
+// recoveries is not enough. If a recovery starts from a node that has missed an earlier recovery, it begins a second
+// history.
 func (s *Snapshot) SameRecovery(o *Snapshot) bool {
 	return s.system.Recovered == o.system.Recovered && slices.Equal(s.recovery.Survivors, o.recovery.Survivors)
 }

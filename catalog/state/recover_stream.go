@@ -65,13 +65,14 @@ func (r Recovery) Voids(n replication.NodeID) bool {
 	return r.Survivors != nil && !slices.Contains(r.Survivors, n)
 }
 
-// after returns r updated for the stream's new configuration c. stated says that a statement asked for c.
+// Recovery.after returns r updated for the stream's new configuration c. The parameter stated is true if a statement
+// asked for c.
 func (r Recovery) after(c replication.Configuration, stated bool) Recovery {
 	switch {
 	case r.TargetReplicas == 0:
 	case c.Old == nil && len(c.Members) >= r.TargetReplicas:
 		r.TargetReplicas = 0
-	case c.Old != nil && stated: // the stream must still get this many if the move is reverted
+	case c.Old != nil && stated: // the stream must still get this number of replicas if the move is reverted
 		r.TargetReplicas = len(c.Members)
 	}
 	return r

@@ -82,7 +82,7 @@ func (f *Fold) resume(c *StreamResumed) Outcome {
 	d.Config, d.Recovery, d.Backfill, d.Recovering = c.Config, c.Recovery, c.Backfill, Recovering{}
 	f.resumeArchive(&d, c)
 	f.recoverCounter(old, &d, c)
-	d.PendingMove = PendingMove{} // the nodes that it names may be lost; Recovery keeps their number
+	d.PendingMove = PendingMove{} // the nodes of the pending move may be lost; Recovery remembers how many there were
 	d.Pinned = d.Pinned && slices.Equal(d.Config.Members, old.Config.Members)
 	f.load(old, -1)
 	f.load(&d, 1)
@@ -127,8 +127,8 @@ func (s *Snapshot) Undescribed(id replication.StreamID) bool {
 		d.Schema == nil && !d.Shared && d.Consumer == nil
 }
 
-// describe gives a found stream the columns, or the consumer, from its earlier description was. For a consumer, the
-// stream that it reads may be found later by another node, or never.
+// describe copies the columns or the Consumer of a stream's earlier description to the stream that a recovery has
+// found. For a consumer, the stream that it reads may be found later by another node, or never.
 func (f *Fold) describe(d, was *Desc) {
 	f.remove(d)
 	d.Schema, d.Shared, d.FormerColumns = was.schemaAfterAbandon(), was.Shared, was.FormerColumns

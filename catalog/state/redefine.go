@@ -23,7 +23,7 @@ type Definition struct {
 	Until       time.Time // when it was replaced; zero for the current one
 }
 
-// alike reports whether two definitions make the same rows.
+// alike reports whether two definitions produce the same rows.
 func (d Definition) alike(o Definition) bool {
 	return d.Type == o.Type && d.Typmod == o.Typmod && d.NotNull == o.NotNull && sameField(d.Default, o.Default) &&
 		(d.Default != nil || d.DefaultText == o.DefaultText)
@@ -77,7 +77,7 @@ func (c *Column) Rewind(t time.Time) {
 	}
 }
 
-// continues reports whether c can result from the column old by any number of changes.
+// continues reports whether c can result from an older column by any number of changes.
 func (c Column) continues(old Column) bool {
 	n := len(old.Former)
 	switch {

@@ -32,7 +32,7 @@ func (d Desc) Label() string {
 	return d.Name
 }
 
-// Named returns err with the name r filled in, unless err already names something. It is like api.Named.
+// Named returns err with the name r filled in, unless err already contains a name. It is like api.Named.
 func (r Ref) Named(err error) error {
 	e, ok := errors.AsType[*api.Error](err)
 	if !ok || e.Name != "" {

@@ -12,8 +12,8 @@ import (
 //
 // A restore may still bring in duplicate names. So the fold checks only the names that a change introduces.
 
-// checkNames returns an error if a change from before to after introduces a name that another relation already has.
-// For a new stream, before is the zero Desc.
+// checkNames compares two descriptions of a stream, and returns an error if the change introduces a name that another
+// relation already has. For a new stream, the older description is the zero Desc.
 func (s *Snapshot) checkNames(op string, before, after *Desc) error {
 	if s.cluster < Version13 || after.Consumer != nil {
 		return nil

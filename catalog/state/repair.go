@@ -13,7 +13,7 @@ import (
 // the streams that are closest to losing data.
 type repairCursor struct {
 	live  int    // the number of live members that this pass handles
-	next  int    // the lowest number above live that this pass has seen; 0 if none
+	next  int    // the lowest number of live members above the field live that this pass has seen; 0 if none
 	after placed // the last stream that this pass has visited
 	// booked has the bytes of the moves that this round has put off because their nodes were busy. Later streams must not
 	// get that room. The map is never changed in place.

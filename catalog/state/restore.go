@@ -34,9 +34,9 @@ type StreamRestored struct {
 	Stream      StreamCreated        // RestoreBegun and RestoreDone: the stream to create
 	Term        replication.Term     // RestoreDone: the stream's claims use terms above this
 	Access      *rights.Access       // RestoreDone: its owner and grants; nil means those of a new stream
-	Inheritance Inheritance          // RestoreDone
+	Inheritance Inheritance          // only for RestoreDone
 	Location    LocationID           // RestoreDone: where the entries are archived; 0 if they are not
-	Extent      Extent               // RestoreDone: the archived entries
+	Extent      Extent               // for RestoreDone: the archived entries
 	Lost        LostRanges           // RestoreDone: the abandoned entries within Extent
 }
 

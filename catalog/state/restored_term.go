@@ -30,9 +30,9 @@ const (
 // termClockStart is the time from which RestoredTerm counts.
 var termClockStart = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// RestoredTerm returns the term above which the claims of a restored stream begin. seen is the greatest term in its
-// backup. The result rises with seen, and by at least a million for each second of now. No series of claims raises a
-// term that fast.
+// RestoredTerm returns the term above which the claims of a restored stream begin. The parameter seen is the greatest
+// term in the backup. The result rises with that term, and also by at least a million for each second that passes. No
+// series of claims raises a term that fast.
 func RestoredTerm(seen replication.Term, now time.Time) replication.Term {
 	since := max(0, now.Sub(termClockStart))
 	// Put the seconds into the upper bits, so that the clock soon overtakes any recoveries of an earlier restore.

@@ -66,7 +66,7 @@ func (d *Desc) ForRights() rights.Stream {
 	return rights.Stream{ID: d.ID, Name: d.Name, Consumer: d.Consumer != nil, Access: d.Access}
 }
 
-// EditRights begins a change of roles and rights on behalf of the role by.
+// EditRights begins a change of roles and rights on behalf of the given role.
 func (s *Snapshot) EditRights(by rights.OID) (*rights.Edit, error) {
 	return s.rights.NewEdit(by, rightsStreams{s})
 }

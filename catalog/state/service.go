@@ -16,7 +16,7 @@ const (
 	AnyService = "*"
 	// NoService removes the service in a change of Options.
 	NoService = AnyService
-	// ServiceMax is the longest name of a service, in bytes. It leaves room for a stream's name and a suffix.
+	// ServiceMax is the longest name of a service, in bytes. The limit leaves room for a stream's name and a suffix.
 	ServiceMax = 128
 )
 

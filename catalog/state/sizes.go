@@ -37,7 +37,7 @@ type usage struct {
 func (d *Desc) isCopied() bool { return d.Config.Old != nil || d.Backfill.Open }
 
 // toCopy returns the bytes that a member has yet to copy. Once the old members have left, the catalog does not tell
-// which members are new. Complete replicas differ a little in size, so a small difference does not count then.
+// which members are new. Complete replicas differ a little in size, so in that case a small difference is ignored.
 func (z *Sizes) toCopy(d *Desc, member replication.NodeID) float64 {
 	size := z.Of[d.ID]
 	rest := max(size-z.Arrived[Replica{d.ID, member}], 0)

@@ -40,7 +40,7 @@ type Snapshot struct {
 	streams    sortedMap[replication.NodeID, int]     // how many streams have a replica on a node
 	placed     sortedSet[placed]                      // the replicas of all streams, on both old and new members
 	moving     sortedMap[replication.StreamID, *Desc] // the streams whose members are changing
-	// fewer has the streams that are not moving, but lack replicas or have a reverted PendingMove.
+	// The field fewer holds the streams that are not moving, but lack replicas or have a reverted PendingMove.
 	fewer       sortedMap[replication.StreamID, *Desc]
 	keyed       sortedMap[replication.StreamID, *Desc] // the streams that have a key or an index
 	byRuleName  sortedMap[string, streamIDs]           // streams by the names of their checks and keys
@@ -51,7 +51,7 @@ type Snapshot struct {
 	owned       sortedMap[rights.OID, int]             // how many streams a role owns
 	backfill    Backfill                               // the system stream's Backfill
 	system      replication.Configuration              // the system stream's configuration
-	// widest is the number of replicas that a statement has set for the system stream, or 0.
+	// The field widest is the number of replicas that a statement has set for the system stream, or 0.
 	widest int
 	home   string // see HomeRegion
 
@@ -95,7 +95,8 @@ func (a placed) before(b placed) bool {
 	return a.node < b.node || a.node == b.node && a.stream < b.stream
 }
 
-// on yields the streams that have a replica on a node and an id above after, in the order of their ids.
+// Snapshot.on yields the streams that have a replica on a node, in the order of their ids. It begins after the given
+// id.
 func (s *Snapshot) on(node replication.NodeID, after replication.StreamID) iter.Seq[*Desc] {
 	return func(yield func(*Desc) bool) {
 		s.placed.Ascend(placed{node, after + 1}, func(p placed) bool {
@@ -145,7 +146,7 @@ func (s *Snapshot) Streams() iter.Seq[Desc] {
 	}
 }
 
-// StreamsFrom yields the streams whose names are first or greater, in the order of their names.
+// StreamsFrom yields the streams whose names are equal to or greater than the given one, in the order of their names.
 func (s *Snapshot) StreamsFrom(first string) iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		s.byName.Ascend(first, func(_ string, d *Desc) bool { return yield(*d) })

@@ -34,8 +34,8 @@ type sortedSet[T any] interface {
 // copyMap and copySet take constant time: the copy shares the nodes of the tree until one of the two changes.
 //
 // The B-tree's Copy method writes to the header of its source, so that the source no longer changes those nodes in
-// place. shared says that other goroutines may be using the source, so that this write would be a race. Such a source
-// never changes anyway, so Copy is then called on a private copy of the header.
+// place. The parameter shared says that other goroutines may be using the source, so that this write would be a race.
+// Such a source never changes anyway, so Copy is then called on a private copy of the header.
 func copyMap[K cmp.Ordered, V any](m sortedMap[K, V], shared bool) sortedMap[K, V] {
 	tree := m.(*btree.Map[K, V])
 	if shared {

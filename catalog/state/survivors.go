@@ -16,7 +16,8 @@ type Remains map[replication.NodeID][]api.Copy
 func (found Remains) nodes() []replication.NodeID { return slices.Sorted(maps.Keys(found)) }
 
 // Resume decides how a stream continues from the copies that remain. No committed entry in those copies is lost: the
-// new members have the log that includes all others, and the other copies fill its gaps. recorded may be nil.
+// new members have the log that includes all others, and the other copies fill its gaps. The archive's record may be
+// nil.
 func (s *Snapshot) Resume(d Desc, found Remains, recorded *Recorded) *StreamResumed {
 	missedRecovery := recorded != nil && recorded.Recovered > d.Config.Recovered
 	if missedRecovery {
@@ -117,9 +118,10 @@ func (found Remains) occupied() (nodes []replication.NodeID) {
 // logs holds the usable copies from which a stream can continue.
 type logs map[replication.NodeID]api.Copy
 
-// usable returns the copies that are neither damaged nor void. The nodes know of the recoveries up to configuration
-// known, and have already marked the copies that those made void. If newest shows a later recovery, a copy counts only
-// if it has a configuration from after that recovery, or if newest still names its node as a survivor.
+// usable returns the copies that are neither damaged nor void. The nodes know of the recoveries up to the given
+// configuration number, and have already marked the copies that those recoveries made void. If the newest
+// configuration shows a later recovery, a copy counts only if it has a configuration from after that recovery, or if
+// the newest configuration still names its node as a survivor.
 func (found Remains) usable(newest replication.Configuration, known replication.ConfigNumber) logs {
 	usable := make(logs)
 	for _, n := range found.nodes() {
@@ -171,7 +173,7 @@ func (l logs) committed() (commit replication.EntryID) {
 	return commit
 }
 
-// includes reports whether the log of c contains every entry that other knows to be committed.
+// includes reports whether the log of the first copy contains every entry that the second copy knows to be committed.
 func includes(c, other api.Copy) bool {
 	// The committed entry may be the log's base, whose term is no longer known. The history then begins right above
 	// that entry. Two logs with the same term there are equal in all earlier entries (I4).

@@ -74,7 +74,7 @@ func (t *topology) systemReplicas(d *Desc) int {
 	case odd < replicasDefault:
 		return max(now, min(d.Recovery.TargetReplicas, nodes)) // two replicas are better than one
 	case widest == 0 && t.home != 0 && t.majorityRegion(d.Config.Members) == 0:
-		return odd // the home region can hold a majority with two of three replicas, but not two of four
+		return odd // an odd number is better: a region has a majority with two of three replicas, but not with two of four
 	case odd < now && !t.leaves(d):
 		return now
 	}

@@ -106,8 +106,8 @@ func (s *Schema) dateChecks(old *Schema, now int64) {
 }
 
 // RewindChecks undoes the changes of checks that were made after t. s must be a private copy, whose columns have
-// already been rewound to t. Validations have no timestamps, so a check counts as validated only if it is so in
-// earlier, a schema from before t.
+// already been rewound to t. Validations have no timestamps, so a check counts as validated only if it is validated in
+// the given earlier schema, which is from before t.
 func (s *Schema) RewindChecks(t time.Time, earlier *Schema) {
 	later := s.Checks
 	s.Checks = nil

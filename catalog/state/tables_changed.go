@@ -116,7 +116,9 @@ func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 		return Outcome{Err: &ConflictError{}}
 	}
 	for i, d := range former {
-		if c.Tables[i].Dropped && f.now.cluster >= Version14 { // alterTable may have taken back a name that the drop had passed on
+		// Use the table's description at the time of its drop, because alterTable may have taken back a name that the
+		// drop had passed on.
+		if c.Tables[i].Dropped && f.now.cluster >= Version14 {
 			d = all.Tables[i].Desc
 		}
 		f.passKeyNames(d.Indexes)
@@ -219,8 +221,8 @@ func (f *Fold) createTable(e *replication.Entry, t *TableChange, commit CommitID
 	return f.setIndexes(d, t.Indexes)
 }
 
-// dated calls Schema.dated with the time of an entry. In the view of a Draft it does nothing, so the view keeps the
-// timestamps that its statements have seen.
+// Fold.dated calls Schema.dated with the time of an entry. In the view of a Draft it does nothing, so the view keeps
+// the timestamps that its statements have seen.
 func (f *Fold) dated(e *replication.Entry, to, old *Schema) *Schema {
 	if f.now.draft != nil || to == nil {
 		return to
@@ -228,7 +230,8 @@ func (f *Fold) dated(e *replication.Entry, to, old *Schema) *Schema {
 	return to.dated(old, e.AppendedAt)
 }
 
-// isTaken reports whether one of the names that a table is going to have is in use. before is as for checkNames.
+// isTaken reports whether one of the names that a table is going to have is in use. The arguments are as for
+// checkNames.
 func (s *Snapshot) isTaken(before, after *Desc) bool {
 	isIndex := func(x Index) bool { return has(s.indexNames, x.Name) }
 	return has(s.byName, after.Name) || slices.ContainsFunc(after.Indexes, isIndex) || s.checkNames("change", before, after) != nil

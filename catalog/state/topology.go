@@ -14,10 +14,10 @@ import (
 type View struct {
 	Away func(replication.NodeID) bool // the node has been absent for so long that its replicas are replaced
 	Down func(replication.NodeID) bool // the node is not connected now, and takes no new replicas
-	// needy allows members on nodes that are down, if there are too few others. That way a new stream gets three
-	// replicas even while one of three nodes restarts.
+	// The field needy allows members on nodes that are down, if there are too few others. That way a new stream gets
+	// three replicas even while one of three nodes restarts.
 	needy bool
-	// drained allows members on nodes that are drained, if there are too few others.
+	// The field drained allows members on nodes that are drained, if there are too few others.
 	drained bool
 	// Young says that the cluster has had five nodes for less than SystemGrowsAfter, or not at all.
 	Young bool
@@ -187,12 +187,12 @@ func (t *topology) markUnlocated(label func(site int) (within, own domain, name 
 	}
 }
 
-// index returns a node's index in sites, and site returns its site. The node must be in the catalog, as all members
-// are.
+// topology.index returns a node's index in t.sites, and the method site returns the element at that index. The node
+// must be in the catalog, as all members are.
 func (t *topology) index(n replication.NodeID) int  { return t.snapshot.nodeAt[n] }
 func (t *topology) site(n replication.NodeID) *site { return &t.sites[t.index(n)] }
 
-// where returns the given nodes that meet a condition, or nil if none does.
+// topology.where returns those of the given nodes that meet a condition, or nil if none does.
 func (t *topology) where(nodes []replication.NodeID, is func(*site) bool) (found []replication.NodeID) {
 	for _, n := range nodes {
 		if is(t.site(n)) {

@@ -122,7 +122,7 @@ type Backlog struct {
 	Extended bool
 	// Needed is the first entry that waits for its first attempt. If that entry is trimmed, the consumer is lost.
 	Needed    replication.EntryID
-	Finished  int   // how many of the stream's ids are known to need no delivery
+	Finished  int   // how many of the stream's entries are known to need no delivery
 	Blocked   int   // entries that wait behind a parked entry with the same key
 	Scheduled int   // entries that wait for their due time
 	NextDue   int64 // no scheduled entry is due before this time, in µs since 1970

@@ -42,10 +42,10 @@ func (s *server) peerAddress() (string, error) {
 	return withPort(host, cmp.Or(listed, s.cfg.Peer)), nil
 }
 
-// peerAddress chooses the address to announce from the flags. listed is the node's address in --cluster. It is
-// normally preferred to --peer, because it may be a host name for --peer, or lead there through NAT. listened is the
-// record metaListened. If the node once listened at the listed address itself and now listens elsewhere, the node has
-// moved and --cluster is outdated, so --peer wins.
+// peerAddress chooses the address to announce from the flags. The parameter listed is the node's address in --cluster.
+// That address is normally preferred to --peer, because it may be a host name for --peer, or lead there through NAT.
+// The parameter listened holds the record metaListened. If the node once listened at the listed address itself and now
+// listens elsewhere, the node has moved and --cluster is outdated, so --peer wins.
 func (c *Config) peerAddress(listed, listened string) string {
 	switch {
 	case c.Advertise != "":
@@ -56,8 +56,8 @@ func (c *Config) peerAddress(listed, listened string) string {
 	return listed
 }
 
-// sqlAddress returns the address that the node announces to clients. bound is the address of the SQL listener, and
-// peer is the address that the node announces to other nodes.
+// sqlAddress returns the address that the node announces to clients. The parameter bound is the address of the SQL
+// listener, and the parameter peer is the address that the node announces to other nodes.
 func (c *Config) sqlAddress(bound, peer string) string {
 	if c.AdvertiseSQL != "" {
 		return withPort(c.AdvertiseSQL, bound)
@@ -83,7 +83,7 @@ func checkAdvertise(flag, value string) error {
 	return nil
 }
 
-// withPort returns addr. If addr has no port, the port of other is added.
+// withPort returns addr. If addr has no port, withPort adds the port of the second address.
 func withPort(addr, other string) string {
 	if _, _, err := net.SplitHostPort(addr); err == nil {
 		return addr

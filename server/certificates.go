@@ -24,7 +24,7 @@ func (s *server) openCerts(context.Context) error {
 	if s.cfg.Certs == "" {
 		return nil
 	}
-	id, _ := datadir.Inspect(nil, s.cfg.Data) // its errors are reported when the directory is opened
+	id, _ := datadir.Inspect(nil, s.cfg.Data) // errors are reported later, when the directory is opened
 	d, err := certs.Open(s.cfg.Certs, cmp.Or(s.cfg.Node, id.Name, "n1"), time.Now(), s.log)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ func (s *server) openClock(context.Context) error {
 	}
 	file := backdatedFile(filepath.Join(s.cfg.Data, "BACKDATED"))
 	backdated, err := file.load()
-	if err != nil { // refusing to start would do more harm
+	if err != nil { // refusing to start would do more harm than this error does
 		s.log.Warn("cannot read the past jumps of the clocks: retention may delete entries early", "file", file, "error", err)
 	}
 	ctx, stop := context.WithCancel(context.Background())

@@ -25,7 +25,8 @@ type Demo struct {
 	Version string
 	Log     *slog.Logger
 	Out     io.Writer // for messages to the user
-	// Console, unless nil, starts a console when the nodes are ready. It returns its link, and a function that ends it.
+	// Console, unless nil, starts a console when the nodes are ready. It returns the console's URL, and a function
+	// that stops the console.
 	Console func(context.Context, *DemoNodes) (link string, stop func(), err error)
 }
 
@@ -120,7 +121,8 @@ func (d *Demo) checkNodes() error {
 	var formed []string
 	for i := range demoNodesMost {
 		dir := d.dir(i)
-		if id, err := datadir.Inspect(nil, dir); err == nil && id.Formed() { // its errors are reported when the node opens it
+		// Errors are reported later, when the node opens the directory.
+		if id, err := datadir.Inspect(nil, dir); err == nil && id.Formed() {
 			formed = append(formed, dir)
 		}
 	}
@@ -195,7 +197,7 @@ func (d *Demo) open(ctx context.Context, servers []*server) error {
 		go func() {
 			err := s.open(ctx)
 			if err != nil {
-				cancel() // stop the others, which wait for it
+				cancel() // stop the other nodes, which are waiting for this one
 			}
 			opened <- err
 		}()

@@ -38,7 +38,8 @@ func (n *DemoNodes) watch(s *server) {
 	context.AfterFunc(s.alive, func() { n.kill(context.Cause(s.alive)) })
 }
 
-// Names lists the names of the nodes. It does not read them from configs, where a demo's only node has no name.
+// Names lists the names of the nodes. It does not take the names from the nodes' configurations, because the node of a
+// one-node demo has no name there.
 func (n *DemoNodes) Names() (names []string) {
 	for i := range n.configs {
 		names = append(names, demoNode(i))

@@ -186,8 +186,8 @@ const (
 func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer, error) {
 	known := map[string]grpcnet.Peer{f.name: {ID: f.self, Name: f.name, Addr: addrIn(f.cluster, f.name)}}
 	for round := 0; ; round++ {
-		// Misled is set if an address leads to the wrong node. That may be a stale host name, so it is ignored if
-		// another member leads to the formed cluster.
+		// The error misled is set if an address leads to the wrong node. The cause may be a stale host name, so the
+		// error is ignored if another member leads to the formed cluster.
 		var misled error
 		seeds := f.seeds()
 		for _, m := range f.cluster {

@@ -24,7 +24,7 @@ const (
 	metaSeen = "seen"         // holds a grpcnet.Sightings
 )
 
-// past is what a data directory knows about its own incarnations.
+// The type past holds what a data directory knows about its own incarnations.
 type past struct {
 	Lineage incarnation.Lineage
 	// Refused is the reason why a peer refused the newest incarnation, or "" if none did. It is stored because the
@@ -110,9 +110,9 @@ func (in *incarnations) save(name string, record any) error {
 // with a node's writes (see store.Store.Mark), so a lower mark reveals a rollback.
 const rememberEvery = time.Second
 
-// keep stores the incarnations and marks that net sees, until close is called. A peer's new incarnation is stored as
-// soon as the peer connects. The handshake does not wait for that write, because a node whose disk hangs must still be
-// able to read from other nodes.
+// keep stores the incarnations and marks that the network sees, until close is called. A peer's new incarnation is
+// stored as soon as the peer connects. The handshake does not wait for that write, because a node whose disk hangs
+// must still be able to read from other nodes.
 func (in *incarnations) keep(net *grpcnet.Net) {
 	ctx, stop := context.WithCancel(context.Background())
 	in.stop = stop
@@ -135,7 +135,8 @@ func (in *incarnations) keep(net *grpcnet.Net) {
 	})
 }
 
-// close stops the goroutine of keep, which stores the latest sightings before it ends.
+// close stops the goroutine that the method keep has started. That goroutine stores the latest sightings before it
+// ends.
 func (in *incarnations) close() {
 	if in.stop != nil {
 		in.stop()

@@ -10,7 +10,7 @@ import (
 // closeTime limits the time for closing a node after its sessions have ended.
 const closeTime = 20 * time.Second
 
-// notify sends systemd a message about the state of this process, if it expects one.
+// notify sends systemd a message about the state of this process, if systemd expects such messages.
 func (s *server) notify(state string) {
 	addr := s.cfg.NotifySocket
 	if addr == "" {

@@ -2,5 +2,5 @@
 
 package server
 
-// CheckOwner returns nil: there is no root here.
+// CheckOwner returns nil, because this operating system has no root user.
 func CheckOwner(string) error { return nil }

@@ -17,7 +17,7 @@ func (s *server) startPurger() {
 	s.purger.Register(&s.calls)
 }
 
-// collectPurges reports on the whole cluster, because a node that is down cannot say that it is late.
+// collectPurges reports the purges of all nodes, because a node that is down cannot report that its own purge is late.
 func (s *server) collectPurges(out metrics.Scrape) {
 	now := s.engine.TimeOfDay(time.Now())
 	var earliest time.Time

@@ -104,7 +104,7 @@ func (s *server) serves(ctx context.Context) error {
 	}
 }
 
-// catalogNodesExcept names the nodes that keep the catalog, without those for which good returns true.
+// catalogNodesExcept names the nodes that keep the catalog, except those for which the given function returns true.
 func catalogNodesExcept(snapshot *state.Snapshot, good func(replication.NodeID) bool) string {
 	var names []string
 	for _, n := range snapshot.Nodes() {

@@ -8,7 +8,8 @@ import (
 	"github.com/walle-log/walle/monitor/metrics"
 )
 
-// roleMetrics has series for up to maxNamed roles that own streams or have had a session on this node.
+// roleMetrics returns a collector with series for up to maxNamed roles. It includes the roles that own streams, or
+// have had a session on this node.
 func (s *server) roleMetrics() metrics.Collector {
 	sizes := &diskReading[map[rights.OID]quota.Size]{read: func() map[rights.OID]quota.Size {
 		return s.jobs.Quotas.StoredLately(context.Background(), s.catalog.Snapshot().Rights().Roles())

@@ -16,8 +16,8 @@ const stopGrace = 18 * time.Second
 var errStopHangs = errors.New("the node did not stop in time, most likely because its disk hangs or is very slow. " +
 	"Nothing that was acknowledged is lost: the next start replays the journal")
 
-// stopWithin returns the result of run. If run has not returned within limit after ctx has ended, stopWithin returns
-// errStopHangs, and the caller must end the process.
+// stopWithin calls the function run, and returns its result. If that function has not returned within the limit after
+// ctx has ended, stopWithin returns errStopHangs, and the caller must end the process.
 //
 // A disk operation cannot be cancelled, and each part of a node waits for its operations before it closes. So a hung
 // disk would block the stop for ever. Giving up is as safe as a crash.

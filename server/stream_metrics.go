@@ -22,7 +22,8 @@ type named struct {
 }
 
 // named lists the streams and consumers that have a replica on this node and get their own series. That takes the
-// option "metrics", which a consumer also inherits from its stream. omitted counts those beyond maxNamed.
+// option "metrics", which a consumer also inherits from its stream. The second result counts the ones that exceed
+// maxNamed.
 func (s *server) named() (list []named, omitted int) {
 	snapshot := s.catalog.Snapshot()
 	for d := range snapshot.Logs() {
@@ -124,7 +125,7 @@ func (s *server) learnTails(ctx context.Context) {
 			}
 		}
 		round, cancel := context.WithTimeout(ctx, pollEvery)
-		// Map order is random, so a stream that hangs does not always delay the same others.
+		// The order of a map is random, so a stream that hangs does not always delay the same other streams.
 		for id, config := range remote {
 			// The engine caches the bounds; after a failure it keeps the previous ones.
 			_, _ = s.engine.Bounds(round, id, config)

@@ -28,7 +28,7 @@ func (s *server) checkBeforeConversion(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer st.Close() // it was only read
+	defer st.Close() // the store was only read, so the error does not matter
 	return s.checkPeerReleases(ctx, st)
 }
 

@@ -36,7 +36,7 @@ type Shares struct {
 	Queries  int64 // the heap size above which queries may not keep more data
 	Messages int64 // large messages and rows of clients, in transit
 
-	MemTable   int // each of Pebble's four
+	MemTable   int // the size of each of Pebble's four memtables
 	BlockCache int
 
 	InFlight  int // appends that have not been answered yet
@@ -49,7 +49,7 @@ type Shares struct {
 	Statements int // the cache of parsed texts
 	Versions   int // the sequencers' cache
 	Deciding   int // the keys of the large appends that the sequencers decide at the same time
-	KeyBlocks  int // the cache of the index of keys; the values of its newest entries get half as much again
+	KeyBlocks  int // the block cache of the key index; the values of the index's newest entries get another 50 %
 	Packs      int // the cache of look-ups
 	Archiving  int // objects that are being written
 }
@@ -60,7 +60,9 @@ func Divide(c Config) Shares {
 	share := func(fullMiB int64) int { return int(fullMiB << 20 * own / ample) }
 	queries := cmp.Or(c.Queries, min(c.Limit, cmp.Or(c.GoLimit, c.Limit))/2)
 	messages := queries / 2
-	if c.Queries == 0 && c.Limit < 2*Least { // the later copies of a large entry need the same memory under any limit
+	// Under a small limit, messages get less, because the later copies of a large entry need the same memory under any
+	// limit.
+	if c.Queries == 0 && c.Limit < 2*Least {
 		messages /= 2
 	}
 	return Shares{

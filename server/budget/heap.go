@@ -17,8 +17,8 @@ type heapLimit struct {
 // heap is global, because the runtime's limit applies to the whole process.
 var heap heapLimit
 
-// NoteSockets records a change in the number of bytes that socket buffers hold. more may be negative. Any goroutine
-// may call it.
+// NoteSockets records a change in the number of bytes that socket buffers hold. The change may be negative. Any
+// goroutine may call it.
 func NoteSockets(more int64) { heap.change(func() { heap.sockets += more }) }
 
 func (h *heapLimit) change(edit func()) {
@@ -33,7 +33,7 @@ func (h *heapLimit) change(edit func()) {
 // padding is never written to, so it uses no memory.
 var padding []byte
 
-// PadHeap sets a minimum of heap growth between two garbage collections. A program calls it first of all.
+// PadHeap sets a minimum of heap growth between two garbage collections. A program calls PadHeap before anything else.
 //
 // A node's heap is small compared to the data that pass through it (memtables are not part of it). If a collection
 // started whenever the heap has doubled, collections would take an eighth of the node's time. A higher GOGC would help,

@@ -44,13 +44,14 @@ func groupLimit(root fs.FS) int64 {
 	return least
 }
 
-// readText returns "" for a missing file, which sets no limit.
+// readText returns the content of a file. It returns "" for a missing file, which means that no limit is set.
 func readText(root fs.FS, parts ...string) string {
 	text, _ := fs.ReadFile(root, path.Join(parts...))
 	return string(text)
 }
 
-// groupFiles lists where Linux may say how much memory the process has. Above memory.high, the kernel stalls it.
+// groupFiles lists the files in which Linux may state the memory limit of the process. They include memory.high, above
+// which the kernel stalls the process.
 func groupFiles(groups string) []string {
 	return controlFiles(groups, "memory", "memory.limit_in_bytes", "memory.max", "memory.high")
 }

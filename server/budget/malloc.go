@@ -54,7 +54,7 @@ func trimUntil(done <-chan struct{}) {
 			return
 		case <-time.After(trimEvery):
 		}
-		if runtime.NumCgoCall() != calls { // otherwise nothing was freed
+		if runtime.NumCgoCall() != calls { // without a call into C, no C memory was freed
 			C.trim()
 		}
 	}

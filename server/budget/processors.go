@@ -17,7 +17,7 @@ func Processors() float64 { return min(float64(runtime.GOMAXPROCS(0)), processor
 func processorQuota(root fs.FS) float64 {
 	least := math.Inf(1)
 	for _, file := range controlFiles(readText(root, "proc/self/cgroup"), "cpu", "cpu.cfs_quota_us", "cpu.max") {
-		// cpu.max has both numbers. Without a quota, the first is "max" or -1.
+		// cpu.max holds both the quota and the period. If no quota is set, the first value is "max" or -1.
 		text := readText(root, "sys/fs/cgroup", file) + " " + readText(root, "sys/fs/cgroup", path.Dir(file), "cpu.cfs_period_us")
 		var quota, period float64
 		if _, err := fmt.Sscan(text, &quota, &period); err == nil && quota > 0 {

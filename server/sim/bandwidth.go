@@ -14,7 +14,8 @@ import (
 
 // bandwidth holds the speeds of links and disks. With the zero value, transfers take no time.
 type bandwidth struct {
-	link, disk int // bytes a second; all connections in one direction of a link share its rate and its unlimited buffer
+	// Bytes a second; all connections in one direction of a link share the link's rate and its unlimited buffer.
+	link, disk int
 	// ballast is added to the nominal size of one entry in eight. It simulates large entries without using their
 	// memory.
 	ballast int
@@ -23,7 +24,8 @@ type bandwidth struct {
 // megabit is 1 Mbit/s in bytes a second.
 const megabit = 125_000
 
-// throttle limits the run's bandwidth. Messages then travel in lanes (lane.go), which lose them only when they break.
+// throttle limits the run's bandwidth. Messages then travel in lanes (lane.go), which lose messages only when a
+// connection breaks.
 func (w *weights) throttle(r *rand.Rand) {
 	w.bandwidth = bandwidth{link: 10 * megabit << r.IntN(3), disk: 10e6 << r.IntN(5), ballast: 64 << 10 << r.IntN(5)}
 	w.inOrder, w.loss, w.spikes = true, 0, 0

@@ -24,7 +24,7 @@ import (
 // objectStore simulates the object store that holds all locations of the archive. The ledger's mutex guards it.
 type objectStore struct {
 	shared   bucket
-	private  map[*host]bucket // what a host sees instead of shared while the store is not mounted there
+	private  map[*host]bucket // what a host sees in place of the shared bucket while the store is not mounted on that host
 	outages  map[*host]int    // for each host, the number of faults that cut it off from the store
 	flaws    storeFlaws
 	requests uint64
@@ -39,7 +39,7 @@ type storeFlaws struct {
 	least    time.Duration // the minimum time for a request and its answer
 	delay    time.Duration // the mean extra delay in each direction
 	listing  time.Duration // the longest time until a new object shows in listings
-	failures float64       // the chance that a request fails. It may take effect all the same, also later
+	failures float64       // the chance that a request fails. A failed request may still take effect, possibly later
 	garbles  float64       // the chance that a new object or record gets wrong bytes
 }
 
@@ -72,7 +72,8 @@ func (b *blob) maybeEntries() (replication.StreamID, object.Name, bool) {
 type removal struct {
 	*blob
 	at time.Duration
-	// only is the last entry that no other object held. It is 0 if the object was left over from a failed upload.
+	// The field "only" is the last entry that no other object held. It is 0 if the object was left over from
+	// a failed upload.
 	only replication.EntryID
 }
 
@@ -108,7 +109,7 @@ func (c storeClient) String() string { return c.url }
 // world returns the world that owns the store. In a run with several clusters, that is the family's.
 func (c storeClient) world() *world { return cmp.Or(c.process.host.world.family, c.process.host.world) }
 
-// send sends a request to the store, and waits for its answer. apply runs with the ledger's mutex held.
+// send sends a request to the store, and waits for its answer. The function apply runs with the ledger's mutex held.
 func send[T any](ctx context.Context, c storeClient, kind request.Kind, apply func(bucket, *rand.Rand) (T, error)) (none T, _ error) {
 	h := c.process.host
 	l, s := &c.world().ledger, &c.world().ledger.store

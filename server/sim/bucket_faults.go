@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// withStore calls use with the ledger's mutex held.
+// withStore calls the given function with the ledger's mutex held.
 func (w *world) withStore(use func(*objectStore)) {
 	w.ledger.mu.Lock()
 	defer w.ledger.mu.Unlock()

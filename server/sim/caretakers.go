@@ -18,8 +18,8 @@ func (w *world) hasCaretakers() bool {
 }
 
 // sequencerLimits returns the sequencer limits for all nodes. In a run with caretakers, a few reads or appends are
-// enough to move a sequencer. In half of the small worlds among them, a sequencer also stops during each pause of the
-// appends.
+// enough to move a sequencer. In half of those runs that have small worlds, a sequencer also stops during each pause
+// of the appends.
 func (w *world) sequencerLimits() sequencer.Config {
 	limits, r := w.weights.limits, w.chance(forCaretakers)
 	if w.hasCaretakers() {

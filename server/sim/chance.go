@@ -54,12 +54,12 @@ const (
 	forDrafts
 )
 
-// between returns a time from low to high.
+// between returns a random duration in the range low..high.
 func between(r *rand.Rand, low, high time.Duration) time.Duration {
 	return low + time.Duration(r.Int64N(int64(high-low)+1))
 }
 
-// about returns a time from an exponential distribution.
+// about returns a random duration from an exponential distribution with the given mean.
 func about(r *rand.Rand, mean time.Duration) time.Duration {
 	return time.Duration(r.ExpFloat64() * float64(mean))
 }

@@ -70,7 +70,7 @@ func (w *world) checkAllEntries(stages map[replication.StreamID][]stage, forfeit
 	h := &w.history
 	sized := make(map[int]replication.EntryID)
 	w.ledger.mu.Lock()
-	for _, d := range w.ledger.deletions { // checkCopies has judged them
+	for _, d := range w.ledger.deletions { // checkCopies has already verified that these deletions were allowed
 		if list := stages[d.stream]; d.trim && d.trimmed && len(list) > 0 && list[0].Retention.Bytes > 0 {
 			sized[madeBy(list[0].Desc)] = max(sized[madeBy(list[0].Desc)], d.ID+1)
 		}

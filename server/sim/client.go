@@ -49,7 +49,8 @@ func (c *client) run() {
 	}
 }
 
-// with opens a session on p, calls use with the client set to the stream name, and then ends the session.
+// client.with opens a session on p, points the client at the named stream, calls the given function, and then ends the
+// session.
 func (c *client) with(p *process, name string, use func(*client)) {
 	if !p.connect() {
 		return

@@ -49,7 +49,7 @@ type agreedClock struct {
 
 func (c agreedClock) Now() replication.Time { return c.process.Now() }
 
-// Correct ignores its argument, since time.Now is not the clock of a simulated machine.
+// Correct ignores its argument, because that value comes from time.Now, which is not the clock of a simulated machine.
 func (c agreedClock) Correct(int64) int64 { return c.Wall() }
 
 // openClock returns the clock of the engine. Nodes compare their clocks only in worlds where these may be wrong.

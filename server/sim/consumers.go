@@ -29,8 +29,8 @@ const (
 	ackTrimEvery = 4
 )
 
-// consume gives the run consumers. If aimed is set, the run concentrates on them: its streams live long enough to be
-// read, more streams have a retention, and recoveries lose entries.
+// consume gives the run consumers. If the parameter aimed is true, the run concentrates on consumers: its streams live
+// long enough to be read, more streams have a retention, and recoveries lose entries.
 func (w *weights) consume(aimed bool) {
 	w.consumed, w.faults = true, append(slices.Clip(w.faults), weighted[fault]{6, fault{"full disks", fillDisks}})
 	if !aimed {
@@ -47,8 +47,8 @@ func (w *weights) consume(aimed bool) {
 	}
 }
 
-// reader is a client that creates, reads, restarts and drops consumers. It reports its answers to the checker
-// positions.
+// reader is a client that creates, reads, restarts and drops consumers. It reports the answers that it gets to the
+// checker in positions.go.
 type reader struct {
 	client
 	service consumer.Service
@@ -122,7 +122,7 @@ func needsRestart(err error) bool {
 	return engine.KindOf(err) == engine.KindTrimmed || errors.Is(err, consumer.ErrUnconfirmed)
 }
 
-// from returns a random entry for a consumer to begin at. The entry may be out of range.
+// reader.from returns a random entry for a consumer to begin at. The entry may be out of range.
 func (r *reader) from(stream replication.StreamID) replication.EntryID {
 	some := 1 + replication.EntryID(r.random.Uint64N(uint64(r.world.ledger.last(stream))+2))
 	return [...]replication.EntryID{consumer.First, consumer.First, consumer.End, some}[r.random.IntN(4)]
@@ -197,7 +197,8 @@ func (r *reader) claim(mode engine.Mode) (*consumer.Reader, error) {
 	return held, nil
 }
 
-// read claims the consumer, and processes and acknowledges some batches of entries. It returns the error that ended that.
+// read claims the consumer, and processes and acknowledges some batches of entries. It returns the error that stopped
+// it.
 func (r *reader) read(mode engine.Mode, batches int) error {
 	held, err := r.claim(mode)
 	if err != nil {
@@ -281,7 +282,8 @@ func (w *world) healConsumers() {
 		if _, recovered := w.history.catalogRecovered(); recovered && errors.Is(err, consumer.ErrOrphaned) {
 			continue // the recovery has found the consumer, but not its stream
 		}
-		for try := 0; try < 5 && needsRestart(err); try++ { // retention goes on
+		// Retention keeps trimming, so the consumer may need several restarts.
+		for try := 0; try < 5 && needsRestart(err); try++ {
 			r.restart(d, consumer.First)
 			err = r.read(engine.Wait, ackTrimEvery)
 		}
@@ -295,7 +297,8 @@ func (w *world) healConsumers() {
 
 // longestAge returns a time after which all entries are older than their streams' retention.
 func (w *world) longestAge() (age time.Duration) {
-	if w.archivist == nil { // the shorter wait is worth computing only in the long runs with an archive
+	// Only runs with an archive are long enough to make it worth computing a shorter wait.
+	if w.archivist == nil {
 		return maxAge
 	}
 	for d := range w.newest().Streams() {
@@ -374,7 +377,7 @@ func (o *operator) readAhead(d state.Desc) (acknowledge func()) {
 	defer cancel()
 	req := consumer.CreateRequest{Stream: d}
 	req.Name, req.Members, req.Lease = r.name, []string{p.host.self.Name}, leaseStep
-	_, _, _ = r.service.Create(ctx, req) // it may exist
+	_, _, _ = r.service.Create(ctx, req) // the consumer may already exist
 	held, err := r.claim(engine.Force)
 	if err != nil {
 		return p.sessions.Done
@@ -385,7 +388,7 @@ func (o *operator) readAhead(d state.Desc) (acknowledge func()) {
 		defer r.leave()
 		write(4)
 		if err == nil {
-			_ = r.ack(held, last) // it is fenced if the recovery has succeeded
+			_ = r.ack(held, last) // the ACK is fenced if the recovery has succeeded
 		}
 	}
 }

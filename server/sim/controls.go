@@ -16,10 +16,11 @@ import (
 // year2000 is the start of simulated time, and also the time from which a timestamptz counts.
 var year2000 = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// dueType marks the column with due times. Streams have it in worlds that are aimed at workers.
+// dueType is the type of the column that holds due times. Streams have that column in worlds that are aimed at
+// workers.
 const dueType = 1184
 
-// due returns when an entry is due; the zero time if at once. Many entries have the same time.
+// due returns the time at which an entry is due, or the zero time if it is due at once. Many entries share a time.
 func (p payload) due() time.Time {
 	n := p.statement*7 + p.nth*13
 	if n%4 == 0 {

@@ -21,7 +21,7 @@ func (w *world) checkCopies(log *catalogLog) error {
 	defer w.ledger.mu.Unlock()
 	for _, d := range w.ledger.deletions {
 		past := stagesUntil(stages[d.stream], d.at)
-		if len(past) == 0 { // the system stream, before its first entry
+		if len(past) == 0 { // this is the system stream before its first entry
 			continue
 		}
 		if d.trim || isDropped(past) {

@@ -98,7 +98,7 @@ func (l *ledger) damage(h *host, id replication.StreamID, low, high replication.
 	return true
 }
 
-// noteRepair records that h has written the entry, if it had lost it.
+// noteRepair records that h has written the entry again, if h had lost the entry to damage.
 func (r *record) noteRepair(h *host) {
 	if _, damaged := r.damagedOn[h]; damaged {
 		r.damagedOn[h] = h.world.now()
@@ -133,8 +133,8 @@ func (r *record) withDamaged(holders []*host, deleting *host) []*host {
 	return holders
 }
 
-// byTime returns the first entry that TRIM STREAM … BEFORE keeps, given the time of entry id. A correct result is
-// never above id.
+// byTime returns the first entry that TRIM STREAM … BEFORE keeps, when the statement names the time of the given
+// entry. A correct result is never above that entry.
 func (s *session) byTime(ctx context.Context, d state.Desc, id replication.EntryID) (replication.EntryID, error) {
 	w := s.process.host.world
 	at, ok := w.ledger.appendedAt(d.ID, id)

@@ -72,8 +72,8 @@ func (d *disk) last() diskImage {
 	return d.states[len(d.states)-1]
 }
 
-// changedLocked records the state after a change. The change is durable once the returned
-// pending has been waited for. writes is nil if the change is not one of Apply.
+// changedLocked records the state after a change. The change is durable once Wait has been called on the result. The
+// argument is nil unless the change comes from Apply.
 func (d *disk) changedLocked(writes []replication.Write) *pending {
 	d.states = append(d.states, diskImage{streams: d.Store.Clone(), records: d.records, dropped: d.dropped})
 	if !d.detached {
@@ -178,8 +178,8 @@ func (d *disk) RefreshMeta(name string, value []byte) error {
 	return d.SetMeta(name, value)
 }
 
-// SyncTimes implements step.Disk. The syncs of this disk overlap, so there is no single current sync. present is the
-// age of the running RefreshMeta, with which the node probes its disk.
+// SyncTimes implements step.Disk. The syncs of this disk overlap, so there is no single current sync. The second
+// result is the age of the running RefreshMeta, with which the node probes its disk.
 func (d *disk) SyncTimes() (last, present time.Duration) {
 	if began := d.testing.Load(); began != nil {
 		present = time.Since(*began)

@@ -54,8 +54,8 @@ func (w *world) transact(ctx context.Context, s *session, number int, change fun
 	return state.Desc{}, &engine.Error{Op: "change", Kind: engine.KindInvalid, Detail: err.Error()}
 }
 
-// byDetour calls give to create or rename a stream. In a transaction, it first gives the stream a temporary name, and
-// then the final one. No other session may ever see the temporary name.
+// byDetour calls the given function to create or rename a stream. In a transaction, it first gives the stream a
+// temporary name, and then the final one. No other session may ever see the temporary name.
 func (w *world) byDetour(ctx context.Context, s *session, number int, name string,
 	give func(st *catalog.Statements, name string) (state.Desc, error)) (state.Desc, error) {
 	return w.transact(ctx, s, number, func(st *catalog.Statements) (state.Desc, error) {

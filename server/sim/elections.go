@@ -29,7 +29,7 @@ type elections struct {
 const (
 	contested       = "leader" // the name of the stream
 	incidentsPerRun = 3
-	// An incident has failed if it takes more than incidentSteps and three leases.
+	// An incident counts as failed if it takes longer than incidentSteps steps plus three leases.
 	incidentSteps = 200
 )
 
@@ -154,7 +154,7 @@ func (e *elections) restart(*candidate) {
 	w := e.world
 	w.count("restart")
 	h := w.hosts[e.random.IntN(len(w.hosts))]
-	e.note((*tenure.Watch).Prolong) // a claim on h may have begun
+	e.note((*tenure.Watch).Prolong) // a candidate may have begun a claim on h
 	if e.random.IntN(2) == 0 {
 		h.crash(e.random)
 	} else {

@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// checkEntries checks everything that clients were told about entries. sized says up to where each stream was trimmed
-// because of its size limit. forfeited holds the entries that recoveries have given up, which may be missing.
+// checkEntries checks everything that clients were told about entries. The map sized says up to which entry each
+// stream was trimmed because of its size limit. The parameter forfeited holds the entries that recoveries have given
+// up, which may be missing.
 func checkEntries(statements []*statement, sized map[int]replication.EntryID, forfeited map[payload]bool) error {
 	c := &entryCheck{
 		statements: statements,
@@ -53,8 +54,8 @@ func (c *entryCheck) trimmed(stream int) replication.EntryID {
 	return max(c.trims[stream], c.trims[0])
 }
 
-// mayLack reports whether the read s may lack an entry. It may if a client or the size limit has trimmed the entry, or
-// if the entry was older than the stream's retention when the read ended.
+// mayLack reports whether the read s may lack an entry. That is allowed if a client or the size limit has trimmed the
+// entry, or if the entry was older than the stream's retention when the read ended.
 func (c *entryCheck) mayLack(s *statement, id replication.EntryID) bool {
 	if id < max(c.trimmed(s.stream), c.sized[s.stream]) {
 		return true
@@ -122,7 +123,7 @@ func (c *entryCheck) applied() error {
 	return nil
 }
 
-// original checks that every entry was appended by a client.
+// entryCheck.original verifies that every entry was appended by a client.
 func (c *entryCheck) original() error {
 	for p, at := range c.of {
 		if s := c.statement(p.statement); s == nil || s.verb != insert || p.of != s.payloads {
@@ -191,7 +192,7 @@ func (c *entryCheck) underName() error {
 	renames := make(map[int][]*statement)
 	for _, s := range c.statements {
 		if s.verb == rename {
-			renames[s.stream] = append(renames[s.stream], s) // under 0 if the stream is not known
+			renames[s.stream] = append(renames[s.stream], s) // a rename of an unknown stream is listed under 0
 		}
 	}
 	for _, s := range c.statements {
@@ -206,8 +207,8 @@ func (c *entryCheck) underName() error {
 	return nil
 }
 
-// renamedBefore returns the rename that permanently took the name used by the read s from its stream, before the
-// statement appended began. It returns nil if there is none.
+// renamedBefore returns a rename that ended before the given append began, and that permanently took away the name by
+// which the read s found its stream. It returns nil if there is none.
 func renamedBefore(renames map[int][]*statement, s, appended *statement) (gone *statement) {
 	for _, r := range renames[s.stream] {
 		if r.name == s.name && r.outcome == done && r.ended.order < appended.began.order {
@@ -256,7 +257,7 @@ func (c *entryCheck) ordered() error {
 	}
 	for _, list := range inserts {
 		slices.SortFunc(list, func(a, b *statement) int { return int(a.first) - int(b.first) })
-		var earliest *statement // of the appends later in the log, the one that ended first
+		var earliest *statement // among the appends that come later in the log, the one that ended first
 		for _, s := range slices.Backward(list) {
 			if earliest != nil && earliest.ended.order < s.began.order {
 				return fmt.Errorf("the second of these came after the first, and is before it:\n%v\n%v", earliest, s)

@@ -24,7 +24,7 @@ import (
 // operator does one thing at a time, while the archivers of all running clusters work. The checks are in
 // family_check.go.
 type family struct {
-	*world    // has the store, the story and the result, and no hosts
+	*world    // this world has the store, the story and the result, but no hosts
 	random    *rand.Rand
 	running   []*relative
 	snapshots []snapshot
@@ -176,7 +176,7 @@ func (f *family) append(c *relative) {
 		if err != nil {
 			return err
 		}
-		defer func() { _ = claim.Release(ctx) }() // otherwise it expires
+		defer func() { _ = claim.Release(ctx) }() // without a release, the claim expires
 		for range 1 + f.random.IntN(6) {
 			has, done := c.streams[d.ID], make(chan error, 1)
 			text := fmt.Sprint(c.name, "/", len(has.entries)+1)

@@ -34,11 +34,11 @@ func (f *family) finish() {
 			f.lose(other)
 		}
 	}
-	time.Sleep(20 * familyTick) // wait until it has seen all that the other clusters have done
+	time.Sleep(20 * familyTick) // wait until the cluster has seen all that the other clusters have done
 	if rival := c.newest().Archive().Rival; rival != "" && f.born == 1 {
 		f.fail("only a fork is a dispute", "the rival is %s", rival)
 	}
-	if !f.checkReads(c) { // a move of its archive would wait for the missing objects
+	if !f.checkReads(c) { // stop here, because a move of the cluster's archive would wait for the missing objects
 		return
 	}
 	at := c.newest().Archive().InUse()[0]
@@ -227,7 +227,7 @@ func (f *family) answer(ctx context.Context, s *session, was *state.Archive) err
 			continue
 		}
 		if slices.ContainsFunc(s.catalog.Snapshot().Archive().InUse(), func(at state.Location) bool { return at.URL == move[2] }) {
-			return nil // the finding is about to change
+			return nil // the cluster already uses that location, so its question is about to change
 		}
 		f.count("recovery from before a move")
 		return service.Set(ctx, state.Location{URL: move[2]}, archive.Departure{})

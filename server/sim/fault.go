@@ -38,8 +38,7 @@ func (w *world) disturb() {
 // lasts waits for the duration of a fault.
 func (w *world) lasts(r *rand.Rand) { time.Sleep(about(r, w.weights.outage)) }
 
-// take reserves up to most random hosts for a fault. It skips hosts that another fault has
-// reserved.
+// take reserves random hosts for a fault, up to the given number. It skips hosts that another fault has reserved.
 func (w *world) take(r *rand.Rand, most int) (taken []*host) {
 	for _, i := range r.Perm(len(w.hosts)) {
 		if h := w.hosts[i]; len(taken) < most && h.take() {
@@ -69,7 +68,7 @@ func crashOne(w *world, r *rand.Rand)  { w.crash(r, 1) }
 func crashSome(w *world, r *rand.Rand) { w.crash(r, 1+r.IntN(len(w.hosts))) }
 func crashAll(w *world, r *rand.Rand)  { w.crash(r, len(w.hosts)) }
 
-// crash crashes up to most hosts at once. Each restarts at a different time.
+// crash crashes several hosts at once, up to the given number. Each host restarts at a different time.
 func (w *world) crash(r *rand.Rand, most int) {
 	var down sync.WaitGroup
 	for _, h := range w.take(r, most) {
@@ -123,7 +122,7 @@ func (h *host) setSlow(by float64) {
 	h.slow = by
 }
 
-// stayAway takes a host down for so long that its replicas are replaced, if the run repairs.
+// stayAway takes a host down for so long that its replicas are replaced, if the run has automatic repair.
 func stayAway(w *world, r *rand.Rand) {
 	for _, h := range w.take(r, 1) {
 		h.crash(r)
@@ -154,8 +153,8 @@ func slowCopies(w *world, r *rand.Rand) {
 // stalled stands for a fetch that never ends.
 const stalled = time.Hour
 
-// slowCopies makes the host's replicas fetch missing entries one by one, each taking d. A d of 0 restores normal
-// speed.
+// slowCopies makes the host's replicas fetch missing entries one by one, with a delay of d for each. A d of 0 restores
+// normal speed.
 func (h *host) slowCopies(d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -218,7 +217,7 @@ func cutOff(h *host) (undo func()) {
 	return h.world.cutLinks(func(from, to *host) bool { return from == h || to == h })
 }
 
-// cutLinks blocks the selected links until undo.
+// cutLinks blocks the selected links until undo is called.
 func (w *world) cutLinks(cut func(from, to *host) bool) (undo func()) {
 	each := func(by int) {
 		for _, from := range w.hosts {

@@ -23,7 +23,7 @@ const (
 type sightings struct {
 	mu   sync.Mutex // guards the rest
 	last map[replication.StreamID]map[replication.ConfigNumber]replication.EntryID
-	news chan replication.StreamID // gets a stream with a new sighting, if a reader is waiting
+	news chan replication.StreamID // receives the id of a stream with a new sighting, if a reader is waiting
 }
 
 func (s *sightings) add(stream replication.StreamID, recovered replication.ConfigNumber, id replication.EntryID) {

@@ -13,7 +13,7 @@ import (
 // A further key is a unique key in addition to a table's main key. In some runs, tables have one on the main key's
 // column and a ticket column. It is exposed to all the faults of those runs.
 
-// ticketType marks the column with tickets.
+// ticketType is the type of the column that holds tickets.
 const ticketType = 17
 
 // withFurtherKey adds the further key to some new tables.
@@ -29,8 +29,8 @@ func (w *world) withFurtherKey(req state.CreateRequest) state.CreateRequest {
 	return req
 }
 
-// ticket returns the payload's value for the ticket column. It is null for half of the statements. The others share a
-// few values, some of which were last used long before.
+// ticket returns the payload's value for the ticket column. It is null for half of the statements. The other
+// statements share a few values, some of which were last used long before.
 func (p payload) ticket() []byte {
 	if p.statement%2 == 0 {
 		return nil

@@ -52,7 +52,7 @@ func (w *world) heal() {
 	for i := range max(len(hosts), w.weights.names) { // each host and each name at least once
 		last.use(hosts[i%len(hosts)], names[i%w.weights.names])
 	}
-	w.setRoom(node.RoomLow) // consumers and retention must work all the same: they free the space
+	w.setRoom(node.RoomLow) // consumers and retention must work on nearly full disks, because they free the space
 	w.healConsumers()
 	if old := w.within(maxAge+3*retainEvery, w.old); len(old) > 0 {
 		w.fail("old entries go", "%s", strings.Join(old, "\n"))
@@ -66,8 +66,8 @@ func (w *world) heal() {
 	}
 }
 
-// mending wraps find, so that each call also lets an operator repair the streams that have lost disks or entries for
-// good.
+// mending wraps the function find, so that each call also lets an operator repair the streams that have lost disks or
+// entries for good.
 func (w *world) mending(find func() []string) func() []string {
 	o := newOperator(w, w.chance(forHealing, 1))
 	return func() []string {
@@ -86,7 +86,7 @@ func (w *world) mending(find func() []string) func() []string {
 	}
 }
 
-// old lists the replicas of streams with a retention that still have entries.
+// old lists the replicas that still have entries although their stream has a retention.
 func (w *world) old() (found []string) {
 	for _, h := range w.living() {
 		e, c := h.running().parts()
@@ -120,7 +120,8 @@ func (c *client) use(h *host, name string) {
 		}
 		sequencerSeemsDead := false
 		for _, s := range c.world.history.statements[before:] {
-			if engine.KindOf(s.err) == engine.KindNameReserved { // its stream was renamed, and has consumers
+			// The name is reserved because its former stream was renamed, and has consumers.
+			if engine.KindOf(s.err) == engine.KindNameReserved {
 				return
 			}
 			if s.verb == read && engine.KindOf(s.err) == engine.KindTrimmed && c.world.archivist != nil && !c.world.weights.unlimited {
@@ -145,8 +146,8 @@ func (c *client) use(h *host, name string) {
 }
 
 // lostToMover reports whether an insert has an unknown outcome because a busy link cost the writer its lease while the
-// members changed. The node that changes the members is right to claim a stream whose lease has ended. was describes
-// the stream before the writer's claim.
+// members changed. The node that changes the members is right to claim a stream whose lease has ended. The Desc
+// describes the stream before the writer's claim.
 func (w *world) lostToMover(was state.Desc, s *statement) bool {
 	now, ok := w.newest().StreamByID(was.ID)
 	moved := ok && (was.Config.Old != nil || now.Config.Number != was.Config.Number)
@@ -167,8 +168,7 @@ func (p *process) strays(s *state.Snapshot) (found []string) {
 	return found
 }
 
-// within waits until find returns nothing, or until d has passed, and returns what is
-// left.
+// within waits until the function find returns nothing, or until d has passed. It returns the last result of find.
 func (w *world) within(d time.Duration, find func() []string) []string {
 	for end := time.Now().Add(d); ; time.Sleep(100 * time.Millisecond) {
 		if found := find(); len(found) == 0 || time.Now().After(end) {

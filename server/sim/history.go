@@ -64,8 +64,8 @@ type statement struct {
 	err          error
 	unheard      bool // the answer was a warning: the stream's writer may not know the change yet
 	independent  bool // the stream had the option "independent", as far as the node knew
-	// known is a moment.order. When the statement began, its node knew all changes of names that had ended by that
-	// moment.
+	// The field known is a value of moment.order. When the statement began, its node knew all changes of names that
+	// had ended by that moment.
 	known int
 	// stream identifies the stream that the statement used, by the number of the statement that created it. It is 0 if
 	// the client was not told.
@@ -94,15 +94,16 @@ type entry struct {
 	payload payload
 }
 
-// payload identifies an entry by its origin: it is entry nth, counted from 0, of an insert statement with "of"
-// entries.
+// payload identifies an entry by its origin: the number of the insert statement, the entry's index in that statement
+// (nth, counted from 0), and the number of entries in the statement (of).
 type payload struct{ statement, nth, of int }
 
 func (p payload) bytes() []byte {
 	return binary.BigEndian.AppendUint32([]byte{byte(p.nth), byte(p.of)}, uint32(p.statement))
 }
 
-// parsePayload is the inverse of bytes. It also takes a row of rowsOf. For other data it returns statement 0.
+// parsePayload is the inverse of payload.bytes. It also accepts a row that rowsOf has made. For other data it returns
+// a payload with statement 0.
 func parsePayload(b []byte) payload {
 	if len(b) > 6 {
 		b, _ = row.Field(b, payloadColumn)

@@ -8,8 +8,8 @@ import (
 // hangs makes the syncs of a host's disk block, without an error.
 type hangs struct {
 	mu     sync.Mutex    // guards the rest
-	faults int           // how many hold the disk up
-	over   chan struct{} // closed when the last of them ends; nil before the first
+	faults int           // how many faults are blocking the disk
+	over   chan struct{} // closed when the last of those faults ends; nil before the first fault
 }
 
 // hangDisk blocks all syncs of the host until undo is called.

@@ -31,7 +31,8 @@ type job struct {
 	receipt dispatch.Receipt
 
 	asked, got time.Duration // the beginning and the end of its RECEIVE
-	// until is how long the worker may rely on the delivery: up to its timeout, or until it begins an ACK or a RETRY.
+	// The field until is the time up to which the worker may rely on the delivery: its timeout, or the moment when the
+	// worker begins an ACK or a RETRY.
 	until time.Duration
 	given bool          // the worker has begun an ACK or a RETRY
 	acks  int           // how many ACKs may have taken effect
@@ -44,7 +45,7 @@ func (j *job) String() string {
 
 func (j *job) timeout() time.Duration { return j.log.Consumer.Workers.Timeout }
 
-// excludes reports whether an entry must not be with another worker at the same time as j.
+// excludes reports whether the entry e must not be delivered to another worker while the job j is in progress.
 func (j *job) excludes(e replication.Entry) bool {
 	return e.ID == j.entry.ID ||
 		j.log.Consumer.Workers.Ordered && slices.Equal(parsePayload(e.Data).key(), parsePayload(j.entry.Data).key())
@@ -189,7 +190,8 @@ func (js *jobs) beginSettle(w *world, verb dispatch.Verb, batch []*job) (answere
 		defer js.mu.Unlock()
 		for i, j := range batch {
 			switch v := verdicts[i]; {
-			case v == queue.Expired && (verb == dispatch.Ack || verb == dispatch.Renew) && w.now() < valid[i]: // others may have been repeated
+			// Only ACK and RENEW are checked, because another statement may have been repeated.
+			case v == queue.Expired && (verb == dispatch.Ack || verb == dispatch.Renew) && w.now() < valid[i]:
 				w.fail(receiptsCount, "%v has expired before %v", j, valid[i])
 			case (v == queue.Done || v == queue.Cancelled) && !js.mayBeDoneLocked(w, j.log, j.entry):
 				w.fail(allDone, "%v is said to be done", j)

@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// hasKeys reports whether the streams of a seed have columns and a key. That costs time, so a quarter of them do.
+// hasKeys reports whether the streams of a seed have columns and a key. Keys cost time, so only a quarter of the seeds
+// have them.
 func hasKeys(seed uint64) bool { return seed%8 == 5 || seed%8 == 7 }
 
 const (
@@ -68,7 +69,8 @@ func (c *keyClient) act(p *process) {
 	}
 }
 
-// compare checks a random look-up against scans before and after it. It returns the error of any of the three.
+// compare checks a random look-up against scans before and after it. It returns an error if one of the three reads
+// fails.
 func (c *keyClient) compare(ctx context.Context, s *session, d state.Desc) error {
 	recovered := s.engine.Recovered(d.ID)
 	all := engine.ReadRequest{Stream: d.ID, Config: d.Config}
@@ -112,7 +114,7 @@ func (c *keyClient) request(all engine.ReadRequest, entries []replication.Entry)
 	return req
 }
 
-// collect returns a function that reads up to most entries of a scan; all if most is 0.
+// collect returns a function that reads the entries of a scan, up to the given number. With 0, it reads all entries.
 func collect(ctx context.Context, most int) func(engine.Scanner, error) ([]replication.Entry, error) {
 	return func(scan engine.Scanner, err error) (entries []replication.Entry, _ error) {
 		if err != nil {
@@ -133,7 +135,7 @@ func samePosition(e replication.Entry) func(replication.Entry) bool {
 }
 
 // checkLookup checks that a look-up has returned only entries that req asks for, in order. It must also have returned
-// every matching entry of lasting, which holds the entries that existed throughout the look-up.
+// every matching entry in the list lasting, which holds the entries that existed throughout the look-up.
 func checkLookup(req keys.Request, found, lasting []replication.Entry) error {
 	asked := func(e replication.Entry) bool {
 		key := parsePayload(e.Data).key()
@@ -160,7 +162,7 @@ func checkLookup(req keys.Request, found, lasting []replication.Entry) error {
 func (l *ledger) wasTrimmed(stream replication.StreamID, id replication.EntryID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, r := range l.records { // not every trim is among the deletions
+	for _, r := range l.records { // search the records, because l.deletions does not list every trim
 		if r.trimmed && r.stream == stream && r.ID >= id {
 			return true
 		}
@@ -176,7 +178,8 @@ func (c *keyClient) heal() {
 		s := newSession(h.running())
 		for d := range s.catalog.Snapshot().Keyed() {
 			err := c.compare(context.Background(), s, d)
-			if err != nil && engine.KindOf(err) != engine.KindTrimmed { // retention goes on
+			// Retention keeps trimming, so a look-up may find its entries trimmed.
+			if err != nil && engine.KindOf(err) != engine.KindTrimmed {
 				w.fail("all works again", "a look-up in stream %d on %s: %v", d.ID, h, err)
 			}
 		}

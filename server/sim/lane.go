@@ -13,7 +13,7 @@ type lane struct {
 	from, to *process
 
 	mu    sync.Mutex     // guards queue
-	queue *outflow.Queue // the queue of the current connection; nil after that has broken
+	queue *outflow.Queue // the queue of the current connection; nil after the connection has broken
 }
 
 // laneKey identifies one of the lanes of a process.

@@ -9,7 +9,7 @@ import (
 
 // trust is a period in which a client may rely on being the only writer of a stream.
 type trust struct {
-	statement   *statement // the statement whose answer said so
+	statement   *statement // the statement whose answer told the client of this period
 	session     *session
 	claim       *engine.Claim
 	from, until time.Duration

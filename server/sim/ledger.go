@@ -56,10 +56,10 @@ type record struct {
 // id, so the entries form a tree.
 type lineage struct {
 	at        map[replication.EntryID][]*record
-	began     time.Duration       // when a disk first wrote something of it
+	began     time.Duration       // when a disk first wrote something of the stream
 	last      replication.EntryID // the highest id
-	promised  replication.Term    // the highest on any disk
-	dropAsked bool                // the catalog's log has had a DROP of it; only in runs with an archive
+	promised  replication.Term    // the highest term that any disk has promised
+	dropAsked bool                // the catalog's log has contained a DROP of the stream; set only in runs with an archive
 }
 
 // content is what a host's disk holds.
@@ -128,7 +128,8 @@ func (l *ledger) lose(h *host) {
 	l.disks[h].lost = h.world.now()
 }
 
-// changed records a change of a disk, whose new content is after. If writes is nil, any stream may have changed.
+// changed records a change of a disk, given the disk's new content. If the list of writes is nil, any stream may have
+// changed.
 func (l *ledger) changed(h *host, after *memstore.Store, writes []replication.Write) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -184,7 +185,7 @@ func (l *ledger) wroteLocked(h *host, before, after *memstore.Store, w *replicat
 	}
 }
 
-// commitLocked records that an entry is committed, and so all before it.
+// commitLocked records that an entry is committed, and therefore all earlier entries too.
 func (l *ledger) commitLocked(r *record) {
 	for ; r != nil && r.committedBy == 0; r = l.parentLocked(r) {
 		r.committedBy = l.streams[r.stream].promised
@@ -215,7 +216,7 @@ func (l *ledger) told(stream replication.StreamID, id replication.EntryID, term 
 	}
 }
 
-// askTrim records that a client asked, at the time since, to trim the existing entries below first.
+// askTrim records that a client asked, at the given time, to trim the existing entries below the given id.
 func (l *ledger) askTrim(stream replication.StreamID, first replication.EntryID, since time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -320,7 +321,8 @@ func inGap(gaps []replication.Gap, id replication.EntryID) bool {
 	return slices.ContainsFunc(gaps, func(g replication.Gap) bool { return g.Lo <= id && id <= g.Hi })
 }
 
-// heldBy returns all entries that some of the hosts hold durably, in those copies for which counts returns true.
+// heldBy returns all entries that some of the hosts hold durably, considering only the copies that the given function
+// accepts.
 func (l *ledger) heldBy(hosts []*host, counts func(h *host, key replication.StreamID, of replication.Configuration) bool) map[replication.Chain]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

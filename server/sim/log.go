@@ -57,7 +57,7 @@ func (c *change) replay(founders []state.Node) error {
 		c.fold = c.parent.fold.Clone()
 	}
 	e := c.Entry
-	e.Chain = c.fold.Position().Chain.Next(e.Sum) // a recovery may have begun a new one: see parentLocked
+	e.Chain = c.fold.Position().Chain.Next(e.Sum) // a recovery may have begun a new chain: see parentLocked
 	_, _, _, err := c.fold.Apply(&e)
 	c.snapshot = c.fold.Now()
 	return err

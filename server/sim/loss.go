@@ -23,8 +23,8 @@ func (h *host) loseDisk() {
 	h.lost, h.busy = true, true
 }
 
-// wipe empties the disk of a host that is down, because the cluster has said that it does not need it. That counts as a deletion by
-// the program, except for the copies that a recovery has given up.
+// wipe empties the disk of a host that is down, because the cluster has said that it no longer needs that disk. That
+// counts as a deletion by the program, except for the copies that a recovery has given up.
 func (h *host) wipe() {
 	for _, c := range h.voidCopies() {
 		h.world.ledger.name(h, c, h.world.now())
@@ -65,7 +65,7 @@ func (w *world) living() []*host {
 	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.spare() || w.isLost(h.self.ID) })
 }
 
-// hostsOf lists those hosts of a configuration for which is returns true.
+// hostsOf lists those hosts of a configuration that satisfy the given condition.
 func (w *world) hostsOf(c replication.Configuration, is func(*host) bool) (hosts []*host) {
 	for _, n := range c.Nodes() {
 		if h := w.hostOf(n); is(h) {
@@ -127,8 +127,8 @@ func (s *session) formerMembers(ctx context.Context, d state.Desc) (hosts []*hos
 	return hosts
 }
 
-// recoverCatalog simulates "walle recover" on this host. All nodes must be down. Unless the command refuses, the hosts
-// in lost lose their disks for good.
+// recoverCatalog simulates "walle recover" on this host. All nodes must be down. Unless the command refuses, the given
+// hosts lose their disks for good.
 func (h *host) recoverCatalog(lost []*host) error {
 	w := h.world
 	disk := newDisk(h, h.state)

@@ -62,7 +62,9 @@ type nameCheck struct {
 // tellsOfNames reports whether the answer to s says which stream has a name.
 func (s *statement) tellsOfNames() bool {
 	switch s.outcome {
-	case missing: // for a claim this means that its stream is gone, not which stream has the name
+	// For a statement that uses a claim, "missing" only means that the claimed stream is gone. It says nothing about
+	// the name.
+	case missing:
 		return !s.claimed()
 	case exists:
 		return true
@@ -169,13 +171,13 @@ func (c *nameCheck) tell(s *statement) string {
 	return text
 }
 
-// versionsOf returns the names after each entry of the log that ends with last.
+// versionsOf returns the names after each entry of the log that ends with the given entry.
 func versionsOf(last *change) []version {
 	versions := []version{{}}
 	for _, c := range last.line() {
 		v := version{at: c.at, names: make(map[string]int)}
 		for d := range c.snapshot.Streams() {
-			if madeBy(d) != 0 { // otherwise a recovery has found it, and made up its name
+			if madeBy(d) != 0 { // otherwise a recovery has found the stream, and has generated its name
 				v.names[d.Name] = madeBy(d)
 			}
 		}

@@ -59,7 +59,7 @@ func newNetwork(w *world, hosts int) *network {
 	return n
 }
 
-// cut blocks a link if by is 1, and removes one block if by is -1.
+// cut adds one block to a link, or removes one. The last argument is 1 or -1.
 func (n *network) cut(from, to int, by int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -80,7 +80,7 @@ func (n *network) clear(from, to int) {
 	n.links[from][to].cuts = 0
 }
 
-// mute loses all messages of the types of kinds, and no others.
+// mute drops all messages that have the same type as one of the arguments, and no other messages.
 func (n *network) mute(kinds ...replication.Message) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -157,8 +157,9 @@ func (h *host) arrive(d time.Duration, f func()) {
 	})
 }
 
-// connection delivers something over a simulated connection, and sends it again after a loss. It calls arrived on
-// delivery, or broken after a timeout. kind and content are the fields of departure.
+// connection delivers something over a simulated connection, and sends it again after a loss. It calls the function
+// arrived on delivery, or the function broken after a timeout. The parameters kind and content set the fields of the
+// departure.
 func (n *network) connection(from, to *host, kind string, content []byte, arrived, broken func()) {
 	began := time.Now()
 	var leave func()
@@ -194,7 +195,7 @@ func (p *process) Send(envelopes []replication.Envelope) {
 	p.unsent = append(p.unsent, envelopes...)
 }
 
-// sendFrames sends the messages of an instant. Only those of one stream keep their order.
+// sendFrames sends the messages of one instant. Messages keep their order only within each stream.
 func (p *process) sendFrames() {
 	p.mu.Lock()
 	w, envelopes := p.host.world, p.unsent

@@ -79,7 +79,8 @@ func (l *ledger) dropAsked(stream replication.StreamID) bool {
 	return l.lineageLocked(stream).dropAsked
 }
 
-// addArchived adds the entries that the archive brings to a recovery: the evicted ones, and those up to last.
+// addArchived adds the entries that the archive brings to a recovery: the evicted entries, and all entries up to the
+// given one.
 func (l *ledger) addArchived(kept map[replication.Chain]bool, last replication.Chain) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -205,7 +206,7 @@ func (w *world) checkEvicted() error {
 			return fmt.Errorf("entry %v of stream %d was evicted at %v, and is not among %+v at %q", r.Entry, d.ID, r.evicted, x, at.URL)
 		}
 		for _, other := range l.streams[r.stream].at[r.ID] {
-			// A recovery that has lost a committed entry may commit a survivor's older one in its place.
+			// If a recovery has lost a committed entry, it may commit an older entry of a survivor under the same id.
 			lostBefore := other.evicted == 0 && other.written < r.evicted && recoveryOf(other.committedBy) < recoveryOf(r.committedBy)
 			if other.committedBy > 0 && other.Term > r.Term && !lostBefore {
 				return fmt.Errorf("entry %v of stream %d was evicted at %v, and %v has its id", r.Entry, d.ID, r.evicted, other.Entry)

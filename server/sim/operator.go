@@ -73,7 +73,7 @@ func (o *operator) setState(h *host, to state.NodeState) {
 	})
 }
 
-// drain drains a node for a while. Then it becomes active again, or is removed if it is drained by then.
+// drain drains a node for a while. Afterwards the node becomes active again, or is removed if the drain has completed.
 func (o *operator) drain() {
 	w := o.world
 	hosts := w.living()
@@ -146,7 +146,7 @@ func (o *operator) replace() {
 	w := o.world
 	for _, h := range w.take(o.random, 1) {
 		if system := w.newest().System(); len(system.Members) < 3 || system.Old != nil || slices.ContainsFunc(system.Members, w.isLost) {
-			h.leave() // the catalog might lose its majority
+			h.leave() // skip this host, because losing it might cost the catalog its majority
 			return
 		}
 		h.crash(o.random)
@@ -173,8 +173,8 @@ func (o *operator) addNode() {
 	}
 }
 
-// rescue recovers the streams that have lost a majority of their disks, and drops those that have lost all. It returns nil
-// if it has found none.
+// rescue recovers the streams that have lost a majority of their disks, and drops those that have lost all. It returns
+// nil if it has found no such stream.
 func (o *operator) rescue(ctx context.Context) error {
 	s, err := o.session.catalog.Refresh(ctx)
 	if err != nil {
@@ -185,10 +185,11 @@ func (o *operator) rescue(ctx context.Context) error {
 		if !needsRecovery(d.Config, survivors) {
 			continue
 		}
-		err = fmt.Errorf("stream %q has no majority", d.Name) // the next call sees whether this has worked
+		// Return an error, so that the caller tries again and checks whether the recovery has worked.
+		err = fmt.Errorf("stream %q has no majority", d.Name)
 		switch o.name = d.Name; {
 		case !errors.Is(o.session.recover(ctx, d, survivors), errNothingLeft):
-		case madeBy(d) == 0: // clients do not know it
+		case madeBy(d) == 0: // the clients do not know this stream
 			_, _ = o.session.catalog.Statements.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
 		default:
 			o.drop()
@@ -211,7 +212,7 @@ func established(c replication.Configuration) replication.Configuration {
 	return c
 }
 
-// stream returns the name of a stream, after a wait for the first one; "" if there is none.
+// stream returns the name of a random stream, waiting until one exists. It returns "" if the run stops first.
 func (o *operator) stream() string {
 	for !o.world.stopping() {
 		if all := slices.Collect(o.world.newest().Streams()); len(all) > 0 {
@@ -276,8 +277,8 @@ func (o *operator) moveAway(name string) {
 	})
 }
 
-// recoverWithout recovers a stream while the hosts in gone are down. It restarts them only when all running nodes know
-// of the recovery. Otherwise they could form a majority with a node that has not heard of it.
+// recoverWithout recovers a stream while the hosts in the list gone are down. It restarts them only when all running
+// nodes know of the recovery. Otherwise they could form a majority with a node that has not heard of it.
 func (o *operator) recoverWithout(d state.Desc, gone, survivors []*host) {
 	w := o.world
 	for _, h := range gone {
@@ -364,7 +365,8 @@ func (o *operator) recoverCluster(survivor *host, others []*host) {
 		}
 	}
 	for _, h := range w.hosts {
-		if lost != nil && w.isLost(h.self.ID) { // the survivor may not have known it, or may have missed its DROP
+		// The survivor may not have known this host, or may have missed its DROP NODE.
+		if lost != nil && w.isLost(h.self.ID) {
 			o.setState(h, state.NodeDropped)
 		}
 	}
@@ -386,7 +388,7 @@ func (o *operator) trimHoles(ctx context.Context) error {
 			o.name = d.Name
 			if d.Consumer != nil {
 				_ = o.session.catalog.Statements.DropConsumer(ctx, d.Name, nil)
-			} else if madeBy(d) == 0 { // clients do not know it
+			} else if madeBy(d) == 0 { // the clients do not know this stream
 				_, _ = o.session.trim(ctx, d.Name, hole+1)
 			} else {
 				o.trimTo(hole + 1)

@@ -77,7 +77,7 @@ func (e *pipeEnd) send(message []byte, late time.Duration) {
 		e.peer.arrive(number, message)
 	}, func() {
 		e.Close()
-		e.peer.Close() // its pings have had no answer for as long
+		e.peer.Close() // the peer's pings have gone unanswered for just as long
 	})
 }
 
@@ -120,7 +120,8 @@ func (e *pipeEnd) next() (message []byte, ok bool) {
 
 func (e *pipeEnd) Close() { e.cancel() }
 
-// resets returns 0, or the delay of a message whose pipe breaks now. That happens in runs that lose messages.
+// resets decides whether a pipe breaks now, which happens only in runs that lose messages. If so, it returns the delay
+// of the pipe's last message. Otherwise it returns 0.
 func (n *network) resets(from *host) (late time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -134,7 +135,7 @@ func (n *network) resets(from *host) (late time.Duration) {
 	return 0
 }
 
-// resetNext breaks the pipe of the next message, which arrives late.
+// resetNext breaks the pipe that carries the next message, and delays that message.
 func (n *network) resetNext(late time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -130,9 +130,9 @@ func (w *world) mayHaveLost(stream replication.StreamID) bool {
 	})
 }
 
-// processed records the entries that a reader has received. current says that the stream has had no recovery since the
-// reader's claim. In that case, all earlier entries must have been processed too, or skipped by the statement that
-// started the consumer.
+// processed records the entries that a reader has received. The parameter current says that the stream has had no
+// recovery since the reader's claim. In that case, all earlier entries must have been processed too, or skipped by the
+// statement that started the consumer.
 func (p *positions) processed(w *world, r *consumer.Reader, entries []replication.Entry, current bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -142,7 +142,7 @@ func (p *positions) processed(w *world, r *consumer.Reader, entries []replicatio
 		p.stintLocked(w, log).processed[e.Chain] = true
 	}
 	if !current || recoveryOf(last.Term) > r.Stream().Config.Recovered {
-		return // its ACK must not count, which shows at the next claim
+		return // the reader's ACK must not take effect, which the next claim checks
 	}
 	stints := p.sinceLocked(w, log)
 	for _, e := range w.ledger.line(last.Chain) {
@@ -246,7 +246,7 @@ func (l *ledger) last(stream replication.StreamID) replication.EntryID {
 	return l.lineageLocked(stream).last
 }
 
-// line lists an entry and all before it.
+// line lists an entry and all earlier entries of its log.
 func (l *ledger) line(last replication.Chain) (entries []replication.Entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -72,7 +72,8 @@ func (l *ledger) unequal(d state.Desc, hosts []*host, complete bool) (found []st
 	return found
 }
 
-// extentLocked returns the first entry of a stream, and the last one that a member knows to be committed; nil if there is none.
+// extentLocked returns the first entry of a stream, and the last entry that any member knows to be committed. The
+// second result is nil if no entry is known to be committed.
 func (l *ledger) extentLocked(d state.Desc, hosts []*host) (first replication.EntryID, last *record) {
 	for _, h := range hosts {
 		disk := l.disks[h].current

@@ -11,7 +11,7 @@ import (
 // recovery is an operator's decision to continue with only some disks, the survivors. It is the only excuse for a
 // missing acknowledged entry, and only if no survivor had the entry.
 type recovery struct {
-	stream replication.StreamID // the system stream stands for all
+	stream replication.StreamID // the system stream stands for all streams
 	at     time.Duration
 	kept   map[replication.Chain]bool // the entries of the survivors
 }
@@ -79,7 +79,8 @@ func (r recovery) forfeits(e *record, stages []stage) bool {
 		slices.ContainsFunc(stagesUntil(stages, r.at), func(s stage) bool { return s.Config.Number >= e.config })
 }
 
-// only returns all statements, but changes the outcome to unknown in those for which counts returns false.
+// history.only returns all statements. The outcome of each statement that the given function rejects is changed to
+// unknown.
 func (h *history) only(counts func(*statement) bool) []*statement {
 	list := slices.Clone(h.statements)
 	for i, s := range list {

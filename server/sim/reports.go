@@ -61,7 +61,7 @@ func (c *client) sell(steps int) {
 type reporter struct {
 	world   *world
 	random  *rand.Rand
-	reports []report // those that must show a consistent state
+	reports []report // the reports that must show a consistent state
 }
 
 // report is what a transaction has seen.

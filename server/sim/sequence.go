@@ -91,7 +91,7 @@ func (c *sequenceCheck) once(a *sharedAppend, e *record, before []*record) error
 	switch {
 	case e.stream != a.desc.ID:
 		return errors.New("is in the wrong stream")
-	case a.repeated && c.trimmed(a): // a retry may add the rest of its group
+	case a.repeated && c.trimmed(a): // after a trim, a retry may append only a part of its group
 	case !a.repeated && a.request.DryRun, !a.repeated && (a.outcome == refused || a.outcome == missing) && !c.mayBeVoid(a, e):
 		return errors.New("was not to be appended")
 	case e.GroupEnd != (p.nth == p.of-1),
@@ -185,7 +185,7 @@ type observation struct {
 	version int64
 	atLeast bool   // the latest version may be higher
 	data    []byte // if not nil, the entry with that version has this payload
-	differs bool   // the entry's payload differs from data instead
+	differs bool   // the entry's payload must differ from the field data, instead of matching it
 	wrote   bool   // the statement has appended the version
 }
 
@@ -277,7 +277,8 @@ func (l *ledger) unsafe(a *sharedAppend) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return a.result.First == 0 && slices.ContainsFunc(a.observations(), func(o observation) bool {
-		durable := func(e *record) bool { // only entries that all members have get damaged
+		// A damaged copy counts too, because an entry is damaged only if all members have it.
+		durable := func(e *record) bool {
 			return e.evicted > 0 || 2*len(e.withDamaged(l.holdersLocked(e), nil)) > len(a.desc.Config.Members)
 		}
 		return o.version > 0 && !slices.ContainsFunc(l.withVersionLocked(o), durable)

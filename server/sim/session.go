@@ -30,7 +30,7 @@ func newSession(p *process) *session {
 	return &session{process: p, engine: e, catalog: c, claims: claiming.NewSet[*claiming.Claim](c, e, lenient{})}
 }
 
-// lenient is the claiming.Session of a client that sets no limits, ignores warnings, and awaits its appends by itself.
+// lenient is the claiming.Session of a client that sets no limits, ignores warnings, and waits for its appends itself.
 type lenient struct{}
 
 func (lenient) AwaitAppends(context.Context) error { return nil }
@@ -43,7 +43,7 @@ func (lenient) AwaitMajority(ctx context.Context, _ *claiming.Claim, ask func(co
 // lookupTimeout limits the look-up of a name.
 const lookupTimeout = 5 * time.Second
 
-// stream finds a stream by its name, with one of the catalog's methods for that.
+// stream finds a stream by its name. The parameter find is the catalog's look-up method to use.
 func (s *session) stream(ctx context.Context, name string, find func(context.Context, string) (state.Desc, bool, error)) (state.Desc, error) {
 	ctx, cancel := s.engine.Patience.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -104,7 +104,8 @@ func (s *session) win(ctx context.Context, name state.Ref, mode engine.Mode) (*e
 		req := claiming.Request{Options: s.options, Mode: mode, Elected: elected}
 		req.Listing = &replication.Listing{MayBeFirst: s.catalog.Snapshot().ClusterVersion() >= state.Version14}
 		req.Lease, req.Writer = cmp.Or(req.Lease, d.ClaimLease()), s.process.String()
-		if err := s.claims.MakeWay(ctx, d, engine.Force, req.Attempt); err != nil { // no pool shares the session
+		// Force is safe here, because no connection pool shares the session.
+		if err := s.claims.MakeWay(ctx, d, engine.Force, req.Attempt); err != nil {
 			return nil, err
 		}
 		won, _, err := s.claims.Ask(ctx, d, req)
@@ -140,7 +141,7 @@ func (s *session) renew(ctx context.Context, name string) (*engine.Claim, state.
 	return c.Claim, d, noted(c, c.Renew(ctx, nil))
 }
 
-// insert is INSERT. It passes the outcome to done.
+// insert simulates INSERT. It passes the outcome to the callback.
 func (s *session) insert(ctx context.Context, name string, payloads [][]byte, done func(engine.AppendResult)) (state.Desc, error) {
 	c, d, err := s.claimed(ctx, name)
 	if err != nil {

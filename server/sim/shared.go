@@ -102,7 +102,7 @@ func (w *world) share(req state.CreateRequest, statement int) state.CreateReques
 // versionColumn is the column of the version in a shared stream with a key.
 const versionColumn = firstAdded
 
-// sharedAppend is an insert into a shared stream. It adds the details that statement does not record.
+// sharedAppend is an insert into a shared stream. It adds the details that the type statement does not record.
 type sharedAppend struct {
 	*statement
 	session *sharedSession
@@ -137,7 +137,7 @@ func (c *client) sharedStream() (state.Desc, bool) {
 	return d, ok && d.Shared
 }
 
-// insertShared starts several appends without waiting for each. A failure of one may come before the next is made.
+// insertShared starts several appends without waiting for each. One append may fail before the next one starts.
 func (c *client) insertShared(d state.Desc) {
 	s := c.session
 	if s.shared == nil {
@@ -177,7 +177,7 @@ type appendKind uint8
 const (
 	insertNext   appendKind = iota // the next versions
 	insertGiven                    // versions that the client guesses, often correctly
-	insertOrSkip                   // the same, with sequencer.SkipSame
+	insertOrSkip                   // like insertGiven, with sequencer.SkipSame
 	insertIfNew                    // with sequencer.SkipKnown
 	insertAgain                    // an exact retry
 )
@@ -203,14 +203,16 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 		a.request.Timeout += time.Duration(r.IntN(2)) * 2 * time.Second
 		a.request.DryRun, kind = r.IntN(30) == 0, appendKinds.draw(r)
 		a.request.Early = a.request.DryRun
-		if a.request.DryRun && d.Schema.HasFurtherKeys() { // the block never ends, so its rivals wait as long as they can
+		// This transaction block never ends, so conflicting appends wait for it as long as they can.
+		if a.request.DryRun && d.Schema.HasFurtherKeys() {
 			a.request.Block = c.session.process.shared().NewBlock()
 		}
 		if kind != insertAgain && r.IntN(6) == 0 {
 			a.request.Unchanged = new(w.appends.guessEnd(d.ID))
 		}
 	}
-	if kind == insertIfNew || kind == insertOrSkip { // the checkers of entries expect all of a group or nothing
+	// Use a single row, because the checkers expect a group to be appended completely or not at all.
+	if kind == insertIfNew || kind == insertOrSkip {
 		a.payloads = 1
 	}
 	w.begin(a.statement)
@@ -231,7 +233,7 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 		a.request.OnConflict = slices.Repeat([]sequencer.OnConflict{sequencer.SkipSame}, len(a.request.Rows))
 		a.request.Given = slices.Repeat([]row.Set{givenFields}, len(a.request.Rows))
 	}
-	// The unique payloads identify the append, and no retry repeats them.
+	// The payloads are unique, and no retry sends them again, so they identify the append.
 	if versionOf(a.request.Rows[0]) == 0 && a.number%3 != 0 {
 		a.request.Witness.Value = sequencer.RandomUUID
 	}

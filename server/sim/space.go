@@ -39,7 +39,7 @@ func (d *disk) Space() node.Space {
 	return node.Space{}
 }
 
-// fillDisks fills some disks for a while, each to its reserve or beyond.
+// fillDisks fills some disks for a while, each until only its reserve is free, or less.
 func fillDisks(w *world, r *rand.Rand) {
 	for _, h := range w.hosts {
 		if room := [...]node.Room{node.RoomEnough, node.RoomLow, node.RoomLow, node.RoomNone}[r.IntN(4)]; room != node.RoomEnough {
@@ -57,7 +57,7 @@ func fillDisks(w *world, r *rand.Rand) {
 	w.tell("the disks have room again")
 }
 
-// noticeRoom is more than an idle node takes to see that its disk has filled.
+// noticeRoom is longer than an idle node takes to notice that its disk has filled.
 const noticeRoom = 1500 * time.Millisecond
 
 // setRoom changes all disks, and returns when the nodes have noticed.

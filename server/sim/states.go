@@ -11,7 +11,7 @@ import (
 
 const statesExisted = "reads show states that have existed"
 
-// isWhole reports whether entries are all those within bounds, and each follows from the one before.
+// isWhole reports whether the entries are exactly those within the bounds, and each one follows from the previous one.
 func isWhole(entries []replication.Entry, b engine.Bounds) bool {
 	for i, e := range entries {
 		if e.ID != b.First+replication.EntryID(i) || (i > 0 && entries[i-1].Chain.Next(e.Sum) != e.Chain) {
@@ -58,7 +58,8 @@ func (w *world) checkStates() error {
 func (r report) compare(statements []*statement) (shown, lacking []*statement) {
 	for i, d := range r.streams {
 		b := r.bounds[i]
-		// Unless the stream is untrimmed or has a retention, the earliest trim that reaches b.First has to explain it.
+		// A first entry above 1 needs an explanation, unless the stream has a retention. The explanation is the
+		// earliest trim that reaches b.First.
 		explained := b.First <= 1 || d.Retention != state.Retention{}
 		for _, s := range statements {
 			ours := s.stream == madeBy(d)

@@ -18,7 +18,7 @@ const (
 	linearizableRead
 	recentRead // the only level that accepts pins which may show different times
 	repeatableRead
-	isolations // their number
+	isolations // the number of isolation levels
 )
 
 // transaction pins streams as package reading does.

@@ -36,11 +36,11 @@ func (w *world) ageOf(d deletion) time.Duration {
 func (w *world) mayTrim(d deletion, past []stage) bool {
 	limit := past[0].Retention
 	size := entryBytes
-	if w.weights.archive != nil { // an object of one entry is larger than that
+	if w.weights.archive != nil { // an archived object with a single entry is larger than entryBytes
 		size *= 2
 	}
 	for _, s := range past {
-		if len(s.Config.Members) == 1 { // there is no other disk to compare with
+		if len(s.Config.Members) == 1 { // with a single member, the size is that disk's own estimate
 			size = max(size, w.hostOf(s.Config.Members[0]).entryBytes())
 		}
 	}
@@ -61,8 +61,8 @@ func (h *host) entryBytes() int64 {
 	return entryBytes
 }
 
-// SeekSize returns the start of the longest suffix of from..to that fits in bytes, by this disk's estimate. It returns
-// to if not even the last entry fits.
+// SeekSize returns the start of the longest suffix of the range from..to that fits in the given number of bytes, by
+// this disk's estimate. If not even the last entry fits, it returns the end of the range.
 func (d *disk) SeekSize(_ replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
 	fit := max(1, replication.EntryID(bytes/uint64(d.host.entryBytes())))
 	return max(from, to+1-min(fit, to)), nil

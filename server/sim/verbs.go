@@ -16,7 +16,7 @@ import (
 // errHungUp is the error of a client whose node is gone.
 var errHungUp = errors.New("the server closed the connection unexpectedly")
 
-// do runs a statement, and waits for its end or that of the node.
+// client.do runs a statement, and waits until the statement ends or the node stops.
 func (c *client) do(s *statement, f func(context.Context, *statement) (state.Desc, error)) {
 	in := c.session
 	p := in.process
@@ -50,8 +50,8 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (state.Des
 	c.follow(s)
 }
 
-// hear waits for the delay of an answer, or of the news that the connection is gone. Each statement has another delay, so
-// that two clients with answers at the same time continue one after the other.
+// hear waits for the delay of an answer, or of the news that the connection is gone. Each statement has a different
+// delay, so that two clients with answers at the same time continue one after the other.
 func (c *client) hear(p *process, s *statement) {
 	if p.over.Err() == nil {
 		p.host.sleepPaused()
@@ -215,7 +215,7 @@ func (c *client) renew() {
 	}
 }
 
-// insert appends several groups without waiting for each.
+// insert appends several groups, without waiting for one before it sends the next.
 func (c *client) insert() {
 	if d, shared := c.sharedStream(); shared {
 		c.insertShared(d)

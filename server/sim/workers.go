@@ -23,7 +23,7 @@ const (
 	crewSize = 3
 )
 
-// employ makes the run one with workers, which need the pipes of sequencers.
+// employ adds workers to the run. Workers need the pipes of sequencers.
 func (w *weights) employ(o Options) {
 	w.worked, w.shared = true, true
 	if o.Workers {
@@ -41,8 +41,8 @@ func tightDispatch(r *rand.Rand) dispatch.Limits {
 	}
 }
 
-// worker is a client that receives entries, and acknowledges, retries, renews or forgets them. It reports its answers
-// to the checker jobs.
+// worker is a client that receives entries, and acknowledges, retries, renews or forgets them. It reports the answers
+// that it gets to the checker in jobs.go.
 type worker struct{ reader }
 
 func (w *world) startWorkers() {
@@ -66,7 +66,7 @@ func (k *worker) run() {
 			}.draw(k.random)
 			n := 1 + k.random.IntN(len(batch))
 			k.onAnyNode(func() { _ = k.settle(verb, batch[:n]) })
-			if verb != dispatch.Renew && k.random.IntN(10) > 0 { // otherwise it uses the receipts again
+			if verb != dispatch.Renew && k.random.IntN(10) > 0 { // otherwise the worker uses the same receipts again
 				batch = batch[n:]
 			}
 		}
@@ -124,7 +124,7 @@ func (k *worker) create() {
 	req.Name, req.Members, req.Lease = k.name, k.members(), time.Duration(1+r.IntN(5))*leaseStep
 	d, _, err := k.service.Create(ctx, req)
 	shown := *req.Workers
-	shown.Filter = nil // its address differs from run to run
+	shown.Filter = nil // the filter's memory address differs from run to run
 	k.told(err, "create %d on stream %d with %+v and filter %v", d.ID, stream.ID, shown, req.Workers.Filter)
 }
 
@@ -161,7 +161,7 @@ func (k *worker) receive(d state.Desc, limit int, wait time.Duration) (got []*jo
 		return nil, err
 	}
 	defer batch.Close()
-	for (k.patient || k.random.IntN(20) > 0) && batch.Next(ctx) { // otherwise its connection breaks
+	for (k.patient || k.random.IntN(20) > 0) && batch.Next(ctx) { // otherwise the worker's connection breaks
 		j := &job{log: d, entry: *batch.Entry(), attempt: batch.Attempt(), receipt: batch.Receipt(), asked: asked}
 		j.entry.Data = slices.Clone(j.entry.Data)
 		if k.told(nil, "receive %v", j) {
@@ -218,7 +218,7 @@ func (w *world) healWorkers(d state.Desc) {
 		if finished || recovered && errors.Is(err, consumer.ErrOrphaned) {
 			return
 		}
-		k.mend(d) // a trimmed entry that is parked causes no error
+		k.mend(d) // repair the consumer even without an error, because a parked entry that was trimmed causes none
 		if now, _ := w.newest().StreamByID(d.ID); now.HasWorkers() && now.Consumer.Workers.Paused == state.On {
 			_ = k.alter(catalog.AlterRequest{Flow: state.Flow{Paused: state.Off}})
 		}
@@ -227,7 +227,8 @@ func (w *world) healWorkers(d state.Desc) {
 	w.fail(allDone, "consumer %d does not come to its end: %v", d.ID, err)
 }
 
-// drain acknowledges all that it can receive, and reports whether the consumer is at the end of its stream then.
+// drain acknowledges all entries that the worker can receive, and reports whether the consumer has then reached the
+// end of its stream.
 func (k *worker) drain(d state.Desc) (finished bool, err error) {
 	for range 1000 {
 		batch, err := k.receive(d, 50, 0)

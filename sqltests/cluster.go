@@ -16,8 +16,8 @@ import (
 	"github.com/walle-log/walle/internal/launch"
 )
 
-// A Cluster is a set of walle processes on loopback, each with its own data directory. Its methods
-// may be called by several goroutines, but those that act on one node only by one at a time.
+// A Cluster is a set of walle processes on loopback, each with its own data directory. Its methods may be called by
+// several goroutines, but only one goroutine at a time may act on any one node.
 type Cluster struct {
 	group    launch.Cluster
 	nodes    []*clusterNode
@@ -33,7 +33,7 @@ type clusterNode struct {
 	more   []string // flags that a test has given
 }
 
-// How long a node may take to serve, and to end.
+// These limit how long a node may take to start serving, and to stop.
 const (
 	startTimeout = 60 * time.Second
 	endTimeout   = 30 * time.Second
@@ -45,7 +45,8 @@ func StartCluster(ctx context.Context, bin, dir string, n int, env ...string) (*
 	return startCluster(ctx, &Cluster{env: env, group: launch.Cluster{Program: bin, Dir: dir}}, n)
 }
 
-// StartSecureCluster starts n nodes with certificates in the directory certs. They are made if there is no CA yet.
+// StartSecureCluster starts n nodes with certificates in the directory certs. It creates the certificates if that
+// directory has no CA yet.
 func StartSecureCluster(ctx context.Context, bin, dir, certs string, n int) (*Cluster, error) {
 	c := &Cluster{group: launch.Cluster{Program: bin, Dir: dir}}
 	if err := c.MakeCertificates(ctx, certs, n); err != nil {
@@ -104,7 +105,8 @@ func (c *Cluster) addNodes(n int) error {
 	return err
 }
 
-// join starts a node with an empty disk, which joins the cluster. It is the next node, or one whose process has ended.
+// join starts a node with an empty disk, which then joins the cluster. The node is either a new one with the next
+// number, or an existing one whose process has ended.
 func (c *Cluster) join(ctx context.Context, node int, flags []string) error {
 	if node == len(c.nodes)+1 {
 		if err := c.addNodes(1); err != nil {
@@ -196,20 +198,20 @@ func (c *Cluster) PeerAddr(node int) string { return c.nodes[node-1].Peer }
 
 // HostPort is Addr in two parts.
 func (c *Cluster) HostPort(node int) (host, port string) {
-	host, port, _ = net.SplitHostPort(c.Addr(node)) // an address that we have made
+	host, port, _ = net.SplitHostPort(c.Addr(node)) // the address is valid, because this package has made it
 	return host, port
 }
 
-// PID is the process of a node that runs.
+// PID returns the process id of a running node.
 func (c *Cluster) PID(node int) int { return c.nodes[node-1].PID() }
 
-// DSN names one node.
+// DSN returns the connection string of one node.
 func (c *Cluster) DSN(node int) string {
 	return fmt.Sprintf("postgres://%s@%s/walle?%s", c.user(), c.Addr(node), c.security())
 }
 
-// user returns the clients' role, with its password if there is one. With certificates the role has to exist, and
-// walle always does.
+// user returns the clients' role, with its password if there is one. With certificates the role has to exist, which is
+// always true of the role walle.
 func (c *Cluster) user() string {
 	switch {
 	case c.certs == "":
@@ -235,13 +237,13 @@ func (c *Cluster) security() string {
 	return fmt.Sprintf("sslmode=verify-full&sslrootcert=%s&sslcert=%s&sslkey=%s", file("ca.crt"), file("user.walle.crt"), file("user.walle.key"))
 }
 
-// AnyDSN names all nodes, for a client that takes the first that answers.
+// AnyDSN returns a connection string with all nodes, for a client that uses the first node that answers.
 func (c *Cluster) AnyDSN() string {
 	return fmt.Sprintf("postgres://%s@%s/walle?%s&connect_timeout=5", c.user(), launch.Hosts(c.group.Nodes), c.security())
 }
 
-// Act applies a script's action to a node. The actions start and join return when the node serves. The flags of
-// walle start are kept for later starts, until others are given.
+// Act applies a script's action to a node. The actions start and join return when the node serves. The flags of walle
+// start are kept for later starts, until another action gives new flags.
 func (c *Cluster) Act(ctx context.Context, node int, action string, flags ...string) error {
 	if action == "join" && node >= 1 && node <= len(c.nodes)+1 {
 		return c.join(ctx, node, flags)
@@ -309,7 +311,7 @@ func (c *Cluster) Logs() string {
 	return b.String()
 }
 
-// Target is the cluster as something to run scripts against.
+// Target returns the cluster as a target for scripts.
 func (c *Cluster) Target(protocol Protocol) Target {
 	return Target{
 		System: "walle", Protocol: protocol, Nodes: len(c.nodes), Act: c.Act,

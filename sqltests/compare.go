@@ -77,7 +77,7 @@ func parseCells(lines []string) table {
 	return t
 }
 
-// sorted returns the table in the order in which it is compared, one value a row for ValueSort.
+// sorted returns the table in the order in which it is compared. For ValueSort, each value gets its own row.
 func (t table) sorted(s Sort) table {
 	t = slices.Clone(t)
 	if s == ValueSort {
@@ -140,8 +140,8 @@ func (t table) size() int {
 	return n
 }
 
-// judge compares a result with the expectation. complaint is "" if they agree, and otherwise describes the
-// difference. actual is what -rewrite would put in the script.
+// judge compares a result with the expectation. The first result is "" if they agree, and otherwise describes the
+// difference. The second result is what -rewrite would put in the script.
 func judge(want Expectation, res Result, threshold int) (complaint string, actual []string) {
 	switch want := want.(type) {
 	case Failure:
@@ -206,11 +206,11 @@ func indent(s string) string { return "    " + strings.ReplaceAll(s, "\n", "\n  
 
 // diff shows the changes from want (-) to got (+), based on their longest common subsequence.
 func diff(want, got []string) string {
-	const most = 2000 // lines for which the quadratic table below is affordable
+	const most = 2000 // the most lines for which the quadratic table below is affordable
 	if len(want) > most || len(got) > most {
 		return fmt.Sprintf("    - %d rows\n    + %d rows", len(want), len(got))
 	}
-	common := make([][]int, len(want)+1) // common[i][j]: length for want[i:], got[j:]
+	common := make([][]int, len(want)+1) // common[i][j] is the length of the common subsequence of want[i:] and got[j:]
 	for i := range common {
 		common[i] = make([]int, len(got)+1)
 	}

@@ -19,15 +19,15 @@ type Oracle struct {
 }
 
 // StartOracle makes a database cluster in a temporary directory and serves it on loopback. Settings have the form
-// "fsync=on". Without that particular setting, the server does not sync. The error is installed.ErrNoServer if
-// this machine has none of the valid versions.
+// "fsync=on". The server syncs only if that particular setting is given. The error is installed.ErrNoServer if this
+// machine has none of the valid versions.
 func StartOracle(ctx context.Context, valid installed.Versions, settings ...string) (*Oracle, error) {
 	return startOracle(ctx, valid, func(r *pgrig.Rig, addr string) (*pgrig.Server, error) {
 		return r.Init(ctx, "oracle", addr, append([]string{"fsync=off"}, settings...)...)
 	})
 }
 
-// StartStandby starts a copy of o with the same settings, which follows it.
+// StartStandby starts a standby that follows o, with the same settings.
 func (o *Oracle) StartStandby(ctx context.Context) (*Oracle, error) {
 	return startOracle(ctx, o.valid, func(r *pgrig.Rig, addr string) (*pgrig.Server, error) {
 		return r.InitStandby(ctx, "standby", addr, o.Server)
@@ -61,7 +61,7 @@ func startOracle(ctx context.Context, valid installed.Versions, create func(*pgr
 // Close stops the server and removes its data.
 func (o *Oracle) Close() error { return o.site.Close(nil) }
 
-// Target is the oracle as something to run scripts against.
+// Target returns the oracle as a target for scripts.
 func (o *Oracle) Target(protocol Protocol) Target {
 	return Target{
 		System: "postgresql", Protocol: protocol, Nodes: 1,

@@ -32,7 +32,7 @@ func (p *parser) errorf(line int, format string, args ...any) error {
 	return fmt.Errorf("%s:%d: %s", p.name, line, fmt.Sprintf(format, args...))
 }
 
-// records reads up to the end of the file, or of the loop it is in.
+// records reads records up to the end of the file, or to the end of the enclosing loop.
 func (p *parser) records(inLoop bool) ([]Record, error) {
 	var recs []Record
 	for {
@@ -56,8 +56,8 @@ func (p *parser) records(inLoop bool) ([]Record, error) {
 	}
 }
 
-// record reads one record with its prefixes. ok is false at the end of the file; Step is nil at an
-// end line.
+// record reads one record with its prefixes. ok is false at the end of the file; Step is nil for the line "end", which
+// closes a loop.
 func (p *parser) record() (rec Record, ok bool, err error) {
 	var args []*string
 	prefixed := false
@@ -112,7 +112,7 @@ func (p *parser) record() (rec Record, ok bool, err error) {
 	return rec, false, nil
 }
 
-// step reads the rest of the record that word begins. It returns nil for end.
+// step reads the rest of a record, given its first word. It returns nil for the word "end".
 func (p *parser) step(word, rest string) (Step, error) {
 	fields := strings.Fields(rest)
 	switch word {
@@ -222,7 +222,7 @@ func (p *parser) failure(arg string) (Step, error) {
 	return p.run(f)
 }
 
-// run reads the SQL and, after ----, what is expected.
+// run reads the SQL of a record, and the expected result that follows the line "----".
 func (p *parser) run(expect Expectation) (Step, error) {
 	r := Run{SQL: p.sql(), Expect: expect}
 	if r.SQL == "" {
@@ -258,7 +258,7 @@ func (p *parser) sql() string {
 	return strings.Join(p.lines[start:p.next], "\n")
 }
 
-// want reads ---- and the lines after it up to an empty one.
+// want reads the line "----" and the lines that follow it, up to an empty line.
 func (p *parser) want() (lines []string, separated bool) {
 	if p.next == len(p.lines) || p.lines[p.next] != "----" {
 		return nil, false

@@ -31,7 +31,7 @@ func editOf(line int, run Run, res Result, actual []string) []edit {
 	case res.Failed:
 		first, _, _ := strings.Cut(res.Error, "\n")
 		return []edit{header(word + " error " + regexp.QuoteMeta(first)), noWant}
-	case isQuery && actual == nil: // not of the declared shape
+	case isQuery && actual == nil: // the result does not have the declared columns
 		rows.Types = strings.Repeat("T", res.Columns)
 		t, err := cells(rows.Types, res)
 		if err != nil {

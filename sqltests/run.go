@@ -49,7 +49,7 @@ const (
 	retryPause    = 20 * time.Millisecond
 )
 
-// A runner runs one script. It is used by one goroutine; only async records have their own.
+// A runner runs one script. One goroutine uses it. Only async records run in goroutines of their own.
 type runner struct {
 	target   Target
 	script   *Script
@@ -65,7 +65,7 @@ type runner struct {
 	inLoop   bool
 }
 
-// A session is a Session with what the script has asked of it.
+// A session is a Session, together with the work that the script has started on it.
 type session struct {
 	Session
 	node    int
@@ -75,7 +75,7 @@ type session struct {
 type pending struct {
 	rec  Record
 	run  Run
-	done chan outcome // of capacity 1
+	done chan outcome // has capacity 1
 }
 
 type outcome struct {
@@ -97,7 +97,7 @@ func RunScript(ctx context.Context, target Target, script *Script) ([]Problem, s
 	return r.problems, rewrite(script.Lines, r.edits)
 }
 
-// errHalt ends a script early and is no problem.
+// errHalt ends a script early, without counting as a problem.
 var errHalt = errors.New("halt")
 
 // records runs recs and reports whether the script goes on after them.
@@ -123,7 +123,7 @@ func (r *runner) problem(line int, sql, complaint string) {
 	r.problems = append(r.problems, Problem{File: r.script.Name, Line: line, SQL: sql, Complaint: complaint})
 }
 
-// record runs one record. Errors are those after which the script cannot go on.
+// record runs one record. It returns an error only if the script cannot go on.
 func (r *runner) record(ctx context.Context, rec Record) error {
 	switch step := rec.Step.(type) {
 	case Run:
@@ -322,13 +322,14 @@ func (r *runner) substPattern(re *regexp.Regexp) *regexp.Regexp {
 	return regexp.MustCompile(text) // inserting quoted text keeps a pattern valid
 }
 
-// session returns the named session. A new session is opened on node or, if node is 0, on the next node in turn.
+// session returns the named session. A new session is opened on the given node or, if that number is 0, on the next
+// node in turn.
 func (r *runner) session(ctx context.Context, name string, node int) (*session, error) {
 	if s, ok := r.sessions[name]; ok {
 		return s, nil
 	}
 	if name != defaultSession && node == 0 {
-		// The default session is there first, so that the others begin with the second node.
+		// Open the default session first, so that the other sessions begin with the second node.
 		if _, err := r.session(ctx, defaultSession, 1); err != nil {
 			return nil, err
 		}
@@ -402,7 +403,7 @@ func (r *runner) cancel(ctx context.Context, name string) error {
 		}
 		select {
 		case out := <-s.pending.done:
-			s.pending.done <- out // for await
+			s.pending.done <- out // put the outcome back, so that a later await finds it
 			return nil
 		case <-again.C:
 		}

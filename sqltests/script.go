@@ -44,7 +44,7 @@ type (
 	OK struct{}
 	// Count demands a command tag with N rows.
 	Count struct{ N int64 }
-	// Failure demands an error: by Pattern, or by its whole Text when Pattern is nil.
+	// Failure demands an error that matches Pattern. If Pattern is nil, the error must equal Text.
 	Failure struct {
 		Pattern *regexp.Regexp
 		Text    string
@@ -108,7 +108,7 @@ type (
 	NodeAction struct {
 		Node   int
 		Action string
-		Flags  []string // of walle start
+		Flags  []string // flags for "walle start"
 	}
 	// HashThreshold sets the number of values above which results are compared by hash; 0 is never.
 	HashThreshold struct{ N int }
@@ -130,7 +130,7 @@ func (NodeAction) step()    {}
 func (HashThreshold) step() {}
 func (Halt) step()          {}
 
-// Needs returns the number of nodes of its own that the script demands, 0 if none.
+// Needs returns the number of nodes that the script demands for itself, or 0 if it demands none.
 func (s *Script) Needs() int {
 	for _, rec := range s.Records {
 		if n, ok := rec.Step.(Nodes); ok {

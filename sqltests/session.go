@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/internal/pghost"
 )
 
-// A Session is one connection to one node. Its methods are called by one goroutine at a time, but
-// Cancel may come while Exec runs.
+// A Session is one connection to one node. Its methods are called by one goroutine at a time, except that Cancel may
+// be called while Exec runs.
 type Session interface {
 	// Exec sends sql and returns the server's answer. Non-nil args are sent as untyped text parameters. An error
 	// that the server reports is in the Result. The returned error means that there was no answer at all.
@@ -32,7 +32,7 @@ type Result struct {
 	Rows     [][]*string // text format; nil is NULL
 	Affected int64       // from the command tag
 	Failed   bool
-	Error    string // its text, as doc.go defines it, when Failed
+	Error    string // the text of the error if Failed is set, in the format that doc.go defines
 }
 
 // Protocol says how statements without parameters are sent.
@@ -157,7 +157,8 @@ func (s *pgSession) AwaitNotice(ctx context.Context, match *regexp.Regexp) error
 	}
 }
 
-// take removes the first notice that matches, or arranges that the next notice calls interrupt.
+// take removes the first notice that matches. If none matches, it arranges for the next notice to call the function
+// interrupt.
 func (s *pgSession) take(match *regexp.Regexp, interrupt context.CancelFunc) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -187,7 +188,8 @@ func errorText(e *pgconn.PgError) string {
 	if e.Position != 0 {
 		fmt.Fprintf(&b, "\nPOSITION: %d", e.Position)
 	}
-	if strings.Contains(e.DataTypeName, "=") { // PostgreSQL has the name of a type there
+	// WALLE sends its facts in this field, whereas PostgreSQL sends the name of a type.
+	if strings.Contains(e.DataTypeName, "=") {
 		fmt.Fprintf(&b, "\nFACTS: %s", e.DataTypeName)
 	}
 	return b.String()

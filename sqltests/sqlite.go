@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file has what differs in the scripts of SQLite's sqllogictest, whose names end in .test.
+// This file handles the dialect of SQLite's sqllogictest scripts, whose names end in .test.
 
 func isSQLite(name string) bool { return strings.HasSuffix(name, ".test") }
 

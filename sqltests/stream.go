@@ -39,8 +39,9 @@ func (r *runner) all(ctx context.Context, statements ...string) error {
 
 func replaceName(sql, name string) string { return strings.ReplaceAll(sql, "STREAM", name) }
 
-// The table that stands for a stream. A volatile function in a row trigger sees the rows that its own
-// statement has inserted before, so ids are dense within a statement and after a rollback.
+// These statements define the PostgreSQL table that stands for a stream. A volatile function in a row trigger sees the
+// rows that its own statement has already inserted. So the ids have no holes, both within a statement and after a
+// rollback.
 const (
 	oracleTable = `CREATE TABLE STREAM (
 	entry_id bigint PRIMARY KEY,

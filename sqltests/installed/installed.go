@@ -31,7 +31,7 @@ type Test interface {
 	Fatalf(format string, args ...any)
 }
 
-// Need skips or fails the test unless missing is nil. missing says what this machine lacks.
+// Need skips or fails the test if the given error is not nil. The error says what this machine lacks.
 func Need(t Test, missing error) {
 	t.Helper()
 	switch {

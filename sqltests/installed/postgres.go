@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// Client returns the path of one of PostgreSQL's clients, such as psql, or ends the test. It is the first in
-// PATH, which walle sql runs too.
+// Client returns the path of one of PostgreSQL's clients, such as psql, or ends the test. It uses the first such
+// program in PATH, as "walle sql" does.
 func Client(t Test, name string) string {
 	t.Helper()
 	path := Program(t, name)
@@ -36,7 +36,8 @@ func serverIn(dirs []string, valid Versions) (string, error) {
 		if err != nil {
 			continue
 		}
-		if path, err = filepath.EvalSymlinks(path); err != nil { // the other programs may have no links
+		// Follow the link, because the server's other programs may have no links in PATH.
+		if path, err = filepath.EvalSymlinks(path); err != nil {
 			continue
 		}
 		// Packages of libpq may have an initdb without a server.

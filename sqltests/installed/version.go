@@ -58,8 +58,8 @@ func (r Versions) check(path string) error {
 		return fmt.Errorf("%s does not tell its version: %q (%v)", path, out, err)
 	}
 	var v version
-	v.major, _ = strconv.Atoi(m[1]) // digits
-	v.minor, _ = strconv.Atoi(m[2]) // 0 before the release
+	v.major, _ = strconv.Atoi(m[1]) // the pattern matches only digits
+	v.minor, _ = strconv.Atoi(m[2]) // a beta has no minor version, so it gets 0
 	if !r.admits(v) {
 		return fmt.Errorf("%s is %v, and this test is valid for %v", path, v, r)
 	}

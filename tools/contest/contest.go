@@ -37,7 +37,8 @@ func Turns[T any](round int, entrants []T) []T {
 	return slices.Concat(entrants[first:], entrants[:first])
 }
 
-// Poll repeats try until it succeeds, or the time is up. Unlike rig.Retry it never slows down, so the wait can be timed.
+// Poll calls the function try until it succeeds, or the time is up. Unlike rig.Retry, Poll never lengthens its pauses,
+// so the caller can measure how long the wait took.
 func Poll(ctx context.Context, limit time.Duration, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

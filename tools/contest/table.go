@@ -13,11 +13,11 @@ import (
 // A Metric is what a row of a table shows.
 type Metric struct {
 	Title  string
-	Format string // of a value, with its unit
+	Format string // the format of a value, including its unit
 	Cost   bool   // less is better
 }
 
-// Rate returns the metric of something that happens so many times a second.
+// Rate returns a metric that counts events per second.
 func Rate(title string) Metric { return Metric{title, "%.0f/s", false} }
 
 // Cost returns the metric of a time or a size.
@@ -25,15 +25,15 @@ func Cost(title, format string) Metric { return Metric{title, format, true} }
 
 // A Table collects the figures of all rounds.
 type Table struct {
-	Entrants []string  // its columns; the first is the one that is judged
-	Asides   []string  // entrants that are no rivals: each has its own column of ratios
+	Entrants []string  // the table's columns; the first entrant is compared with the others
+	Asides   []string  // entrants that do not count as rivals; each gets its own column of ratios
 	Progress io.Writer // gets each figure at once; may be nil
 	rows     []row
 }
 
 type row struct {
 	Metric
-	rounds map[string][]float64 // by entrant
+	rounds map[string][]float64 // the figures of all rounds, by entrant
 	cells  map[string]string
 }
 
@@ -61,11 +61,11 @@ func (t *Table) enter(entrant, title, text string) *row {
 	return &t.rows[i]
 }
 
-// Write writes the table. A ratio is above 1 where the first entrant is better: than one of the Asides, or in the last
-// column than all its rivals.
+// Write writes the table. A ratio above 1 means that the first entrant is better. There is one column of ratios for
+// each of the Asides. The last column compares the first entrant with its best rival.
 func (t *Table) Write(w io.Writer) error {
 	var rivals []string
-	var opponents [][]string // of each column of ratios
+	var opponents [][]string // the opponents for each column of ratios
 	for _, e := range t.Entrants[1:] {
 		if slices.Contains(t.Asides, e) {
 			opponents = append(opponents, []string{e})
@@ -92,7 +92,7 @@ func (t *Table) Write(w io.Writer) error {
 	return out.Flush()
 }
 
-// verdict gives an entrant's median advantage over the opponent that does best against it.
+// verdict describes an entrant's median advantage over its strongest opponent.
 func (r row) verdict(of string, opponents []string) string {
 	text, least := "-", math.Inf(1)
 	for _, other := range opponents {
@@ -116,7 +116,8 @@ func (r row) advantages(of, over string) (ratios []float64) {
 	return ratios
 }
 
-// spread gives the range of a few ratios. For more, it tells whether their median differs from 1 by more than chance.
+// spread describes how much the ratios vary. With fewer than MinRounds ratios, it gives their range. Otherwise it
+// gives a confidence interval for their median, and says whether the median differs from 1 by more than chance.
 func spread(ratios []float64) string {
 	if len(ratios) < MinRounds {
 		return fmt.Sprintf("%.2f to %.2f", slices.Min(ratios), slices.Max(ratios))
@@ -135,8 +136,8 @@ func spread(ratios []float64) string {
 // MinRounds is the least number of rounds that can tell a difference from chance.
 const MinRounds = 6
 
-// confidence returns a range that holds the true median with a chance of at least 95 %. It assumes no
-// distribution: each sample is below the median or above it, as a coin falls.
+// confidence returns a range that holds the true median with a chance of at least 95 %. It assumes no distribution:
+// like the toss of a coin, each sample is equally likely to be below or above the median.
 func confidence(samples []float64) (low, high float64) {
 	s, n := slices.Sorted(slices.Values(samples)), len(samples)
 	exactly := math.Pow(0.5, float64(n)) // the chance that k samples are below the median

@@ -36,7 +36,7 @@ func (a access) config(hosts string) (*pgx.ConnConfig, error) {
 	return cfg, err
 }
 
-// connect opens a session on a pod that has been ready, even while its name is stale.
+// connect opens a session on a pod that has been ready, even while the pod's DNS name is stale.
 func (a access) connect(ctx context.Context, p *pod) (*pgx.Conn, error) {
 	cfg, err := a.config(p.hostName())
 	if err != nil {
@@ -88,7 +88,8 @@ type session struct {
 	conn   *pgx.Conn // nil before the first statement, and after an error
 }
 
-// run calls statements with the connection, which it opens if necessary, and with a timeout of roundTimeout.
+// run calls the given function with the session's connection, and a timeout of roundTimeout. It opens the connection
+// if necessary.
 func (s *session) run(ctx context.Context, statements func(context.Context, *pgx.Conn) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -105,7 +106,7 @@ func (s *session) run(ctx context.Context, statements func(context.Context, *pgx
 
 func (s *session) close() {
 	if s.conn != nil {
-		_ = s.conn.Close(context.Background()) // it may be broken already
+		_ = s.conn.Close(context.Background()) // the connection may already be broken
 		s.conn = nil
 	}
 }

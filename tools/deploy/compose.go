@@ -44,7 +44,7 @@ func (s service) readMounted(target string) ([]byte, error) {
 	return nil, fmt.Errorf("%q is not mounted", target)
 }
 
-// readCompose lets docker-compose check the file against its schema and resolve it. That needs no engine.
+// readCompose lets docker-compose check the file against its schema and resolve it. That needs no container engine.
 // passwordFile may be empty.
 func readCompose(passwordFile string) (map[string]service, error) {
 	cmd := exec.Command("docker-compose", "-f", filepath.Join(composeDir, "compose.yaml"), "config", "--format", "json")
@@ -167,7 +167,7 @@ func (n *composedNode) container(w *world) (c container, err error) {
 	for name, value := range n.Environment {
 		c.env = append(c.env, name+"="+value)
 	}
-	volumes := make(map[string]string) // by target
+	volumes := make(map[string]string) // keyed by the target path
 	for _, v := range n.Volumes {
 		if v.Type == "bind" {
 			c.mounts = append(c.mounts, mount{source: v.Source, target: v.Target, readOnly: true})
@@ -209,7 +209,8 @@ func down(ctx context.Context, w *world, nodes ...*composedNode) (err error) {
 	return err
 }
 
-// scrape fetches the metrics of each target in the configuration of Prometheus, with the login that it names.
+// scrape fetches the metrics of each target in the configuration of Prometheus, with the login that the configuration
+// gives.
 func scrape(ctx context.Context, w *world, prometheus service) error {
 	var config struct {
 		Jobs []struct {

@@ -39,7 +39,7 @@ func readImage() (image, error) {
 	return i, err
 }
 
-// commandLine combines a container's command and arguments. The image's defaults replace those that are nil.
+// commandLine combines a container's command and arguments. If either is nil, the image's default is used for it.
 func (i image) commandLine(command, args []string) []string {
 	if command == nil && args == nil {
 		args = i.cmd

@@ -29,7 +29,7 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// repository is the root of the source, from this directory.
+// repository is the root of the source tree, relative to this directory.
 const repository = "../.."
 
 // options are the flags.

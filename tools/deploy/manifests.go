@@ -82,7 +82,7 @@ func (m *manifests) add(document []byte) error {
 	if err != nil {
 		return err
 	}
-	complaints, err := strict.UnmarshalStrict(text, object) // as the API server decodes
+	complaints, err := strict.UnmarshalStrict(text, object) // decode strictly, as the API server does
 	return errors.Join(append(complaints, err)...)
 }
 

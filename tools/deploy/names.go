@@ -30,7 +30,7 @@ func resolverConfig() string {
 		"search " + namespace + ".svc." + clusterDomain + " svc." + clusterDomain + " " + clusterDomain
 }
 
-// nameServer answers for the names of the processes, and knows no others.
+// nameServer is a DNS server that knows only the names of the scenario's processes.
 type nameServer struct {
 	socket net.PacketConn
 
@@ -87,7 +87,7 @@ func (s *nameServer) serve() {
 	for {
 		n, from, err := s.socket.ReadFrom(buf)
 		if err != nil {
-			return // closed
+			return // the socket was closed
 		}
 		var query dnsmessage.Message
 		if query.Unpack(buf[:n]) != nil || len(query.Questions) != 1 {

@@ -82,7 +82,7 @@ func (p *pod) run(ctx context.Context) (err error) {
 	}
 	p.world.names.setLater(p.hostName()+"."+clusterDomain, p.address, true)
 	defer p.world.names.setLater(p.hostName()+"."+clusterDomain, p.address, false)
-	defer os.RemoveAll(filepath.Join(p.world.dir, p.name)) // its emptyDir volumes
+	defer os.RemoveAll(filepath.Join(p.world.dir, p.name)) // removes the pod's emptyDir volumes
 	for _, spec := range p.spec().InitContainers {
 		c, err := p.container(spec)
 		c.name += "-init"
@@ -203,7 +203,7 @@ func (p *pod) watch(ctx context.Context, spec core.Container, process *launch.Pr
 type prober struct {
 	*core.Probe
 	due      time.Time
-	failures int32 // in a row
+	failures int32 // the number of consecutive failures
 	passing  bool
 	verdict  error // the last error, once failures has reached the threshold
 }

@@ -14,12 +14,12 @@ import (
 // peers.
 const holdLimit = 5 * time.Second
 
-// referee measures how long one pod refuses or delays rows without an excuse. It is an excuse that the pod is not
-// ready, or not connected to a peer.
+// referee measures how long one pod refuses or delays rows without an excuse. The pod is excused while it is not
+// ready, or not connected to one of its peers.
 type referee struct {
 	pod     *pod
 	access  access
-	excused time.Time // when the pod last had an excuse; only held uses it
+	excused time.Time // when the pod last had an excuse; only the method held uses this field
 
 	mu    sync.Mutex      // guards owing
 	owing map[string]debt // by the session's task

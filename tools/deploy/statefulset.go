@@ -56,7 +56,8 @@ func (s *statefulSet) scale(replicas int) {
 	}
 }
 
-// deleteAll is helm uninstall: all pods run their hooks at once, and each stops when its own has returned.
+// deleteAll simulates "helm uninstall". All pods run their pre-stop hooks at once, and each pod stops when its own
+// hook has returned.
 func (s *statefulSet) deleteAll(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

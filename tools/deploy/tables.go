@@ -86,7 +86,7 @@ func (t *tables) use(p *pod) {
 		s := &session{access: t.access, pod: p}
 		defer s.close()
 		create := func(ctx context.Context, conn *pgx.Conn) error { return t.create(ctx, conn, p.ordinal%slots) }
-		_ = await(ctx, func() error { return s.run(ctx, create) }) // it fails only if the pod goes first
+		_ = await(ctx, func() error { return s.run(ctx, create) }) // this fails only if the pod is deleted first
 	})
 }
 
@@ -128,7 +128,7 @@ func (t *tables) create(ctx context.Context, conn *pgx.Conn, slot int) error {
 	return nil
 }
 
-// onTable calls use with the table in a slot, if there is one yet.
+// onTable calls the given function with the table in a slot, if the slot has a table yet.
 func (t *tables) onTable(
 	ctx context.Context, conn *pgx.Conn, slot int, use func(context.Context, *pgx.Conn, string) error,
 ) error {
@@ -174,7 +174,7 @@ func (t *tables) work(ctx context.Context, conn *pgx.Conn, table string) error {
 	return nil
 }
 
-// judge ends the scenario if a pod holds a row for too long in a rollout. It returns when ctx ends.
+// judge ends the scenario if a pod delays a row for too long during a rollout. It returns when ctx ends.
 func (t *tables) judge(ctx context.Context, r *referee) {
 	for backoff.Sleep(ctx, 400*time.Millisecond) {
 		held, waits := r.held(ctx)

@@ -18,7 +18,7 @@ import (
 
 const (
 	maxHosts   = 5
-	clientHost = 0   // also has the name server
+	clientHost = 0   // this host also runs the name server
 	imageUser  = 900 // the image's user id, and also its group id
 )
 
@@ -80,7 +80,7 @@ type container struct {
 	host    int
 	old     bool // it has the program of the earlier release
 	command []string
-	env     []string // besides the image's
+	env     []string // variables in addition to those of the image
 	mounts  []mount
 }
 
@@ -152,7 +152,7 @@ func (w *world) execute(ctx context.Context, c container) (string, error) {
 	}
 	defer context.AfterFunc(ctx, p.Kill)()
 	err = p.Wait()
-	out, _ := os.ReadFile(w.log(c.name)) // it was just written
+	out, _ := os.ReadFile(w.log(c.name)) // the log was just written, so it exists
 	if err != nil {
 		err = fmt.Errorf("%s: %w: %s", strings.Join(c.command, " "), err, out)
 	}

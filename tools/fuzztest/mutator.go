@@ -26,7 +26,7 @@ func (m mutator) variation(seed []any) []any {
 	return input
 }
 
-// change returns a value like the given one. other is the same argument of another seed.
+// change returns a variation of the given value. The second argument is the corresponding value of another seed.
 func (m mutator) change(value, other any) any {
 	switch v := value.(type) {
 	case []byte:

@@ -15,7 +15,7 @@ import (
 // Wanted reports whether campaigns run in full. The flag -short overrides the environment.
 func Wanted() bool { return os.Getenv("LONG_TESTS") != "" && !testing.Short() }
 
-// Or returns full if campaigns run in full, and sample otherwise.
+// Or returns its second argument if campaigns run in full, and its first argument otherwise.
 func Or[T any](sample, full T) T {
 	if Wanted() {
 		return full

@@ -25,7 +25,7 @@ const (
 	senders               // the tests of package pgfront/logical
 	scenes                // the scripted tests of sequencers in the simulator of whole nodes
 	readers               // seeds of the simulator of whole nodes, aimed at consumers
-	workers               // likewise, aimed at workers
+	workers               // like readers, but aimed at workers
 )
 
 func (h hunter) String() string {
@@ -57,7 +57,7 @@ func (m *mutant) maybeTest() (t test, ok bool) {
 // options are the settings of a hunt.
 type options struct {
 	root     string            // directory of the module
-	seeds    int               // a mutant survives if it passes this many
+	seeds    int               // a mutant survives if it passes this many seeds
 	cores    int               // number of mutants hunted at the same time
 	patience time.Duration     // the time limit for one mutant
 	programs map[string]string // the paths of the hunters' programs, by package
@@ -96,17 +96,20 @@ func (o *options) passes(m *mutant, seed int) bool {
 	return err == nil && len(out) == 0
 }
 
-// run runs the hunter of m with the mutant of that name turned on, and returns its output; nil if it found nothing.
+// run runs the hunter of m, with the mutant named by the parameter active turned on. It returns the hunter's output,
+// or nil if the hunter found nothing.
 func (o *options) run(m *mutant, active string, first, last int) ([]byte, error) {
 	pkg, _ := m.program()
 	binary := o.programs[pkg]
 	run := exec.Command(binary, "-first", strconv.Itoa(first), "-last", strconv.Itoa(last))
 	if t, ok := m.maybeTest(); ok {
 		run = exec.Command(binary, "-test.failfast", "-test.run="+t.run)
-		if active != "" { // repeat, because Go's scheduler may hide a break in one run; the first failure ends it
+		// Repeat the test up to its first failure, because Go's scheduler may hide the mutant's effect in a single
+		// run.
+		if active != "" {
 			run.Args = append(run.Args, "-test.count=5")
 		}
-		run.Dir = filepath.Join(o.root, t.dir) // where its testdata is
+		run.Dir = filepath.Join(o.root, t.dir) // the test's testdata is in this directory
 	} else if h := m.hunter; h == nodes || h == shared || h == readers || h == workers {
 		run = exec.Command(binary, "-test.run=TestSeeds", fmt.Sprint("-shared=", h == shared),
 			fmt.Sprint("-consumers=", h == readers), fmt.Sprint("-workers=", h == workers),
@@ -137,7 +140,7 @@ var (
 	overflow = regexp.MustCompile(`(?m)^(fatal error: stack overflow|signal arrived during cgo execution)$`)
 )
 
-// read finds in a hunter's output what caught the mutant.
+// read parses a hunter's output, to find out which check or test caught the mutant.
 func (v *verdict) read(out []byte) {
 	if len(out) == 0 {
 		return

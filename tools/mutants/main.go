@@ -32,8 +32,8 @@ func main() {
 	}
 }
 
-// quickSeeds is how many seeds a quick hunt tries for each mutant. That is somewhat more than were needed when the
-// mutants were marked as quick.
+// quickSeeds is how many seeds a quick hunt tries for each mutant. The number is somewhat higher than what the mutants
+// needed when they were marked as quick.
 const quickSeeds = 1000
 
 func run(args []string) error {
@@ -97,7 +97,7 @@ func run(args []string) error {
 	return report(verdicts)
 }
 
-// huntAll hunts all mutants, several at a time, and keeps their order.
+// huntAll hunts all mutants, several at a time, and returns the verdicts in the order of the mutants.
 func huntAll(chosen []mutant, o options) ([]verdict, error) {
 	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {

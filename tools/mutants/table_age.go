@@ -1,6 +1,6 @@
 package main
 
-// ageMutants let the catalog age by its changes.
+// ageMutants break the handling of an old catalog, whose many changes have used up many stream ids.
 func ageMutants() []mutant {
 	const state, recovery, found, distinct = "catalog/state", "control/recovery", "a recovery finds every stream", "OIDs are distinct"
 	return []mutant{

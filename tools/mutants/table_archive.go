@@ -114,7 +114,7 @@ func archiveOwnerMutants() []mutant {
 	}
 }
 
-// timelineMutants break the rules of package archive/timeline, and others that keep intact history.
+// timelineMutants break the rules of package archive/timeline, and other rules that protect the archived history.
 func timelineMutants() []mutant {
 	const archive, timeline, archiver = "archive", "archive/timeline", "control/archiver"
 	scene := func(name string) test { return test{archiver, "^" + name + "$"} }

@@ -1,6 +1,6 @@
 package main
 
-// asideMutants break the rule S11 of package sequencer. sequencerMutants completes them.
+// asideMutants break the rule S11 of package sequencer. The function sequencerMutants fills in their remaining fields.
 func asideMutants() []mutant {
 	order, settled := inSim("TestAsideKeepsOrder"), inSim("TestAsideIsSettled")
 	return []mutant{

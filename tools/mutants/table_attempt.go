@@ -1,6 +1,6 @@
 package main
 
-// attemptMutants break the succession of a program's attempts.
+// attemptMutants break the rules by which a program's new attempt to claim replaces its previous one.
 func attemptMutants() []mutant {
 	return []mutant{
 		{name: "a replica that returns forgets the token of its lease", file: "catchup.go", rests: "progress",

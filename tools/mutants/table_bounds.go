@@ -1,6 +1,6 @@
 package main
 
-// boundMutants let one statement end a node, or go on after it should have been stopped.
+// boundMutants let a single statement crash a node, or keep running after it should have been stopped.
 func boundMutants() []mutant {
 	const rests, query = "no statement ends a node", "query"
 	inQuery := func(run string) test { return test{query, run} }

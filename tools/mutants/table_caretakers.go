@@ -1,6 +1,7 @@
 package main
 
-// caretakerMutants break the rules by which reads start a sequencer, and by which that hands over.
+// caretakerMutants break the rules by which reads start a sequencer, and by which that sequencer hands its stream
+// over.
 func caretakerMutants() []mutant {
 	const rule = "steady reads get the lease, and are in nobody's way"
 	return []mutant{

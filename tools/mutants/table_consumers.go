@@ -1,6 +1,6 @@
 package main
 
-// consumerMutants make a consumer skip entries or lose its position, or retention ignore it.
+// consumerMutants make a consumer skip entries or lose its position, or make retention ignore the consumer.
 func consumerMutants() []mutant {
 	const skips, rises, holds = "consumers skip nothing", "a position falls only by RESTART or recovery", "retention waits for holds"
 	acrossTrim := test{"server/sim", "^TestAckAcrossTrim$"}

@@ -1,6 +1,7 @@
 package main
 
-// copyMutants delete or give up entries on partial knowledge, or break what a claim promises to its client.
+// copyMutants make a node delete or give up entries without knowing enough, or break what a claim promises to its
+// client.
 func copyMutants() []mutant {
 	return []mutant{
 		{name: "a former member deletes its copy before all members are complete", dir: "engine", file: "gate.go", rests: "copies are kept",

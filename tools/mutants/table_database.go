@@ -1,6 +1,6 @@
 package main
 
-// databaseMutants break the checkpoints of package client, and what keeps snapshots from doing harm.
+// databaseMutants break the checkpoints of package client, and the safeguards of its snapshots.
 func databaseMutants() []mutant {
 	const (
 		dir   = "client"

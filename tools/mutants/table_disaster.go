@@ -1,6 +1,6 @@
 package main
 
-// probeMutants misjudge the disk of an idle node.
+// probeMutants make an idle node misjudge the state of its disk.
 func probeMutants() []mutant {
 	probe := test{"engine", "TestIdleProbeReachesDisk"}
 	return []mutant{

@@ -1,6 +1,6 @@
 package main
 
-// eraseMutants let walle restore --erase succeed although values stay, or entries are lost.
+// eraseMutants let "walle restore --erase" succeed although it has left values behind, or has lost entries.
 func eraseMutants() []mutant {
 	const backup, gone = "cmd/walle/backup", "erased values are gone"
 	erases := test{backup, "^TestErase$"}

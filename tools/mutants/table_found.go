@@ -1,7 +1,7 @@
 package main
 
-// The mutants in this file bring back faults that a rare seed has found. Each names the script that tells the story of
-// that seed.
+// The mutants in this file bring back faults that a rare seed has found. Each mutant names the scripted test that
+// reproduces the events of that seed.
 
 func inSim(run string) test { return test{"server/sim", run} }
 

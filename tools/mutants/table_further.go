@@ -1,6 +1,7 @@
 package main
 
-// furtherMutants break the further keys of package sequencer, and its rule S16. sequencerMutants completes them.
+// furtherMutants break the further keys of package sequencer, and its rule S16. The function sequencerMutants fills in
+// their remaining fields.
 func furtherMutants() []mutant {
 	const unique = "keys are unique"
 	changes, rivals := inSim("TestFurtherKeyComesAndGoes"), inSim("TestRivalWaits")

@@ -1,6 +1,6 @@
 package main
 
-// healthMutants let a read be stale, or the verdict on the cluster be wrong.
+// healthMutants allow a stale read, or a wrong verdict on the cluster's health.
 func healthMutants() []mutant {
 	const well = "well means progress"
 	return []mutant{

@@ -1,6 +1,6 @@
 package main
 
-// historyMutants break the forgetting of old terms.
+// historyMutants break the rules by which a replica forgets old terms.
 func historyMutants() []mutant {
 	return []mutant{
 		{name: "terms are forgotten that a member still needs", file: "forget.go", rests: "copies are kept", hunter: scripts,

@@ -1,6 +1,6 @@
 package main
 
-// livenessMutants let the fault of a minority hold up the majority, or make the work that it delays unsafe.
+// livenessMutants let a fault in a minority of the nodes block the majority, or make the delayed work unsafe.
 func livenessMutants() []mutant {
 	const progress, upkeep = "progress", "engine/upkeep"
 	return []mutant{

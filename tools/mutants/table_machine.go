@@ -1,6 +1,6 @@
 package main
 
-// machineMutants trust a bad clock, a full disk or a stale lock, or give majorities to a second region.
+// machineMutants make a node trust a bad clock, a full disk or a stale lock, or move majorities to a second region.
 func machineMutants() []mutant {
 	const clock, times, home = "engine/clock", "true times", "majorities stay"
 	second := test{"catalog/state", "^TestSecondRegion$"}

@@ -1,6 +1,7 @@
 package main
 
-// nearnessMutants fetch entries from far away, let a near node hold reads up, or promise that a loss is harmless.
+// nearnessMutants make a node fetch entries from far away, let a near node delay reads, or claim that a loss is
+// harmless.
 func nearnessMutants() []mutant {
 	const near, majority = "nearness", "a healthy majority is enough"
 	read, follow := test{"engine", "^TestReadFromNearest$"}, test{"engine", "^TestFollowBesideMemberThatIsBehind$"}

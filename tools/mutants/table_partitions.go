@@ -1,6 +1,6 @@
 package main
 
-// partitionMutants break the replicas of package client, and what the nodes do for thousands of them.
+// partitionMutants break the replicas of package client, and the nodes' support for thousands of such replicas.
 func partitionMutants() []mutant {
 	const (
 		dir      = "client"

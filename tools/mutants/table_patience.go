@@ -1,6 +1,7 @@
 package main
 
-// patienceMutants take slow nodes for dead ones in package client, or a dead client for a slow one in a node.
+// patienceMutants make package client mistake slow nodes for dead ones, or make a node mistake a dead client for a
+// slow one.
 func patienceMutants() []mutant {
 	const dir, stays, comes, goes = "client", "a healthy leader stays", "slow nodes still elect", "a dead leader goes"
 	client := func(name string) test { return test{dir, "^Test" + name + "$"} }

@@ -1,6 +1,6 @@
 package main
 
-// progressMutants break what keeps the protocol going.
+// progressMutants break the rules that guarantee the protocol's progress.
 func progressMutants() []mutant {
 	return []mutant{
 		{name: "a writer asks for one step after the other", file: "writer.go", rests: "progress",

@@ -1,6 +1,7 @@
 package main
 
-// sessionMutants break what keeps sessions going, or tells them the truth, while a link or a client has failed.
+// sessionMutants break the code that keeps sessions working, and their answers correct, while a link or a client has
+// failed.
 func sessionMutants() []mutant {
 	const majority = "a healthy majority is enough"
 	alike, standby := test{"pgfront", "TestOverlappedInsertsAnswerAlike"}, test{"pgfront", "TestDeadStandby_Slow"}

@@ -1,6 +1,6 @@
 package main
 
-// processorMutants let statements take the processors of the log, or of each other.
+// processorMutants let statements take processor time away from the log, or from each other.
 func processorMutants() []mutant {
 	const first = "the log comes first"
 	turns := test{"internal/turn", "^Test"}
@@ -14,7 +14,7 @@ func processorMutants() []mutant {
 	}
 }
 
-// loanMutants break the account of a node's memory.
+// loanMutants break the accounting of a node's memory.
 func loanMutants() []mutant {
 	const bounded, unseen = "no reader kills a node", "a client cannot tell that its plan was dropped"
 	const harmless = "a protection acts on the cause"

@@ -1,6 +1,6 @@
 package main
 
-// silenceMutants let a silent link or disk hold statements up, or take a slow link for a silent one.
+// silenceMutants let a silent link or disk block statements, or make a node mistake a slow link for a silent one.
 func silenceMutants() []mutant {
 	const rests = "a majority is enough"
 	return []mutant{
@@ -44,7 +44,7 @@ func silenceMutants() []mutant {
 	}
 }
 
-// cutOffMutants let drivers choose a node that is cut off, or turn them away without need.
+// cutOffMutants let drivers choose a node that is cut off, or make a node refuse drivers needlessly.
 func cutOffMutants() []mutant {
 	const rests = "drivers find a node that works"
 	return []mutant{

@@ -3,7 +3,7 @@ package main
 // storeMutants break the storage below the protocol.
 func storeMutants() []mutant {
 	list := []mutant{
-		// What a batch is.
+		// These mutants break the meaning of a batch.
 		{name: "a cut drops one entry too many", file: "erase.go", rests: "Write.Above", quick: true,
 			old: "f.erase(w.Stream, w.Above+1, format.LastEntryID)", new: "f.erase(w.Stream, w.Above, format.LastEntryID)"},
 		{name: "a cut leaves one entry", file: "erase.go", rests: "Write.Above",
@@ -17,7 +17,7 @@ func storeMutants() []mutant {
 		{name: "a range deletion leaves its last entry", file: "drop.go", rests: "Write.Below",
 			old: "format.AppendEntryKeyAfter(nil, stream, high)\n", new: "format.AppendEntryKey(nil, stream, high)\n"},
 
-		// What becomes of a pack.
+		// These mutants break the handling of packs.
 		{name: "a cut takes what is below it in the pack", file: "erase.go", rests: "Write.Above", quick: true,
 			old: "if c.enter(c.it.First(), low) && c.pack.Has(low-1) {", new: "if c.enter(c.it.First(), low) && false {"},
 		{name: "a trim takes what is above it in the pack", file: "erase.go", rests: "Write.Below",
@@ -27,7 +27,7 @@ func storeMutants() []mutant {
 		{name: "the end of a stream is known one entry too low", file: "erase.go", rests: "Write.Above",
 			old: "max(e.high, high)}", new: "max(e.high, high-1)}"},
 
-		// What durable is.
+		// These mutants break durability.
 		{name: "a sync may fail and another be tried", file: "failstop.go", rests: "the first failure is the last",
 			old: "if err := do(); err != nil {", new: "if err := do(); err != nil && what != \"sync\" {"},
 		{name: "a write that failed is taken as done", file: "failstop.go", rests: "the first failure is the last",
@@ -35,7 +35,7 @@ func storeMutants() []mutant {
 		{name: "a table is synced without its buffer", file: "tablefile.go", rests: "a table replaces the log",
 			old: "SyncData() error {\n\tif err := f.drain();", new: "SyncData() error {\n\tif err := error(nil);"},
 
-		// What is read.
+		// These mutants break reads.
 		{name: "the checksum of an entry is not compared", file: "scan.go", rests: "damage is a gap",
 			old: "err = e.Check()", new: "err = nil"},
 		{name: "the log's first entry is taken for its last", file: "load.go", rests: "Loaded.Tail",

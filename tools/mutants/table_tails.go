@@ -1,6 +1,6 @@
 package main
 
-// tailMutants make a tail, a listener or a resent pipeline skip or double entries.
+// tailMutants make a tail, a listener or a resent pipeline skip or duplicate entries.
 func tailMutants() []mutant {
 	const query, reading, meets = "query", "pgfront/reading", "a tail begins where its snapshot ends"
 	begins, beside := test{"pgfront", "^TestTailBeginsAtSnapshot$"}, test{"pgfront", "^TestBesideTailIsPresent$"}

@@ -1,6 +1,7 @@
 package main
 
-// tenureMutants break the promises that leaders stay, come and go.
+// tenureMutants break the promises about leaders: a healthy one stays, a free stream gets one, and a hung one is
+// replaced.
 func tenureMutants() []mutant {
 	script := func(name string) test { return test{"replication", "TestConversations/" + name} }
 	scene := func(name string) test { return test{"server/sim", "^" + name + "$"} }

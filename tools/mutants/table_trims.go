@@ -1,6 +1,6 @@
 package main
 
-// failedTrimMutants let something durable rest on a trim that only one replica has.
+// failedTrimMutants make a durable decision depend on a trim that only one replica has.
 func failedTrimMutants() []mutant {
 	const (
 		dispatch = "consumer/dispatch"

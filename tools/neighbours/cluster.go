@@ -18,7 +18,7 @@ import (
 // These are the three roles, and the password that they share.
 const superuser, leaderRole, neighbourRole, password = "walle", "payments", "reports", "secret"
 
-// cluster runs on loopback with TLS, because without it all clients act as one role. Clients use its first node.
+// cluster runs on loopback with TLS, because without TLS all clients act as one role. Clients use its first node.
 type cluster struct{ launch.Cluster }
 
 func newCluster(program, dir string) *cluster {

@@ -22,7 +22,7 @@ const (
 	claim = "CLAIM STREAM ledger FORCE WITH (renew = 'client')"
 )
 
-// outcome is what the leader has seen beside one neighbour.
+// outcome is what the leader has measured while one neighbour was running.
 type outcome struct {
 	times      []time.Duration // the latencies of its appends
 	lostLeases int
@@ -34,7 +34,7 @@ func (o outcome) percentile(p int) float64 {
 	return 1000 * slices.Sorted(slices.Values(o.times))[len(o.times)*p/100].Seconds()
 }
 
-// leader has one append in flight at a time, and each of them renews its lease.
+// leader has one append in flight at a time, and each append renews its lease.
 type leader struct {
 	conn *pgx.Conn
 	outcome
@@ -45,8 +45,9 @@ func newLeader(ctx context.Context, c *cluster) (*leader, error) {
 	return &leader{conn: conn}, err
 }
 
-// lead claims the stream, and appends for warmUp plus length. A slow append also adds samples for the appends that
-// were due meanwhile. Otherwise a pause of a second would be only one sample among hundreds (coordinated omission).
+// lead claims the stream, and appends for the time warmUp plus the given duration. A slow append also adds samples for
+// the appends that were due meanwhile. Otherwise a pause of a second would be only one sample among hundreds
+// (coordinated omission).
 func (l *leader) lead(ctx context.Context, length time.Duration) error {
 	if _, err := l.conn.Exec(ctx, claim); err != nil {
 		return err

@@ -18,7 +18,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// neighbour is a load: some sessions, each of which repeats a round.
+// neighbour is a load that competes with the leader. It consists of some sessions, each of which repeats a round of
+// work.
 type neighbour struct {
 	name     string
 	sessions int
@@ -37,7 +38,8 @@ var neighbours = []neighbour{
 	{name: "large", sessions: 1, round: appendLarge, writes: true},
 }
 
-// target returns the p99 to reach, in milliseconds. A neighbour that writes shares the leader's journal and links.
+// target returns the highest acceptable p99 of the leader's appends, in milliseconds. It is higher for a neighbour
+// that writes, because such a neighbour shares the leader's journal and links.
 func (n neighbour) target(control float64) float64 {
 	if n.writes {
 		return control + 100
@@ -89,8 +91,9 @@ func appendLarge(ctx context.Context, s session) error {
 	return err
 }
 
-// runBeside runs the neighbour while do runs. The neighbour gets its own process, so that its goroutines do not delay
-// the leader's. That process prints a line when it has connected, and prints its number of rounds when its input ends.
+// runBeside runs the neighbour while the given function runs. The neighbour gets its own process, so that its
+// goroutines do not delay the leader's. That process prints a line when it has connected, and prints its number of
+// rounds when its input ends.
 func (n neighbour) runBeside(ctx context.Context, c *cluster, do func(context.Context) error) (rounds int, err error) {
 	cmd := exec.CommandContext(ctx, os.Args[0], "-walle", c.Program, "-data", c.Dir, "-as-neighbour-of", c.Nodes[0].SQL, n.name)
 	cmd.Stderr = os.Stderr

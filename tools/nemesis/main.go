@@ -80,7 +80,7 @@ func (o options) allSchedules() map[string]schedule {
 	const drill = "-spares 0 -node-flags= -loopback -disk 128 -workloads feed -rate 10 -pace 100ms"
 	const fleet = "-layout fleet -disk 128 -workloads cargo,writers,shared -streams 2 -pace 500ms -fault-time 20s " +
 		"-faults host-*,zone-*,region-*,kill,drain"
-	// No node is killed on an island, because a node does not start to serve without the catalog.
+	// No node is killed in the schedule "island", because a restarted node cannot serve until it reaches the catalog.
 	const island = "-workloads kv,writers,shared -streams 2 -pace 100ms -faults kv-kill,kv-pause,kv-wipe,pause"
 	const slow = "-workloads leaders,go-leader,many-leaders -lease 10s -node-flags= " +
 		"-faults slow-*,crawl-*,bad-disks,bad-links,leaders-*,members,drain-fully,deploy"

@@ -114,7 +114,7 @@ var (
 	comments    = regexp.MustCompile(`(?s:/\*.*?\*/)|(?m:^//.*\n)+`)
 )
 
-// extras has the licences that are in no usual place, and the credit that a licence demands.
+// extras lists the licences that are not in one of the usual places, and any credit that a licence demands.
 var extras = map[string]struct{ file, credit string }{
 	"github.com/cockroachdb/crlib": {file: "licenses/BSD-golang.txt"},
 	"golang.org/x/image":           {file: "font/gofont/ttfs/README"},
@@ -150,7 +150,7 @@ func (m module) files() (files []string, _ error) {
 func (m module) licences() (texts []string, _ error) {
 	add := func(text string) {
 		if !utf8.ValidString(text) {
-			text, _ = charmap.ISO8859_1.NewDecoder().String(text) // all bytes are valid in it
+			text, _ = charmap.ISO8859_1.NewDecoder().String(text) // every byte is valid in ISO 8859-1, so this cannot fail
 		}
 		if text = strings.TrimSpace(text); text != "" && !slices.Contains(texts, text) {
 			texts = append(texts, text)

@@ -105,7 +105,8 @@ func (w *worker) try(ctx context.Context, n int64, statement *node) error {
 		w.mutant(n, statement, d)
 		return nil
 	}
-	if w.panel != nil && d.ours.code == "57014" { // a timeout: each attempt to shrink it would take as long
+	// Do not shrink a statement that timed out, because each attempt would take just as long.
+	if w.panel != nil && d.ours.code == "57014" {
 		w.found.add(w.listed, n, statement, d)
 		return nil
 	}
@@ -145,7 +146,7 @@ const (
 	undecided = "undecided"
 )
 
-// decides holds the forms that must not evaluate all of their operands.
+// The map decides holds the forms that must not evaluate all of their operands.
 var decides = map[string]bool{"CASE": true, "CASE of a value": true, "COALESCE": true}
 
 // explain finds out whether the two sides differ only in which parts of the statement they evaluate. That is the case
@@ -191,7 +192,7 @@ func (w *worker) explain(ctx context.Context, statement *node, d *difference) er
 type difference struct {
 	kind         string
 	theirs, ours answer
-	released     bool // theirs comes from the previous release, not from PostgreSQL
+	released     bool // the answer in the field theirs comes from the previous release, not from PostgreSQL
 }
 
 // compare runs a statement on both sides. A statement that takes PostgreSQL too long counts as no difference.
@@ -222,7 +223,8 @@ func (d *difference) classify(messages bool) string {
 		return "takes for ever"
 	case b.isRefused() && a.code != "0A000":
 		return refused
-	// Any error will do: WALLE's limits have other codes, or it meets another error first.
+	// PostgreSQL has hit its size limit, so accept any error from WALLE. WALLE's limits have different codes, and it
+	// may meet another error first.
 	case a.isTooLarge() && b.code != "":
 		return same
 	case a.code != b.code:

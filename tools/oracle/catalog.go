@@ -30,7 +30,7 @@ bool bpchar date float4 float8 int2 int4 int8 name oid text timestamptz like not
 
 // A producer is a function, an operator or a cast that yields a type.
 type producer struct {
-	label  string // names the differences that it causes
+	label  string // the name under which the differences that it causes are reported
 	args   []datum.OID
 	result datum.OID
 	// write returns the parts of the expression, given its operands.

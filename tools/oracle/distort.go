@@ -13,14 +13,14 @@ type draft struct {
 	tokens []string
 }
 
-// span is a range of tokens, from index from up to but not including index to.
+// span is the half-open range [from, to) of token indexes.
 type span struct{ from, to int }
 
 // clauseWords begin the clauses that can be moved.
 var clauseWords = []string{"select", "from", "where", "group", "having", "window", "order", "limit", "offset", "fetch",
 	"partition", "rows", "range", "groups", "filter", "over", "union", "on", "using"}
 
-// longestDraft bounds the tokens that changes may lead to.
+// longestDraft limits the number of tokens in a statement after its changes.
 const longestDraft = 4000
 
 // distorted returns a statement with one to three changes.
@@ -53,7 +53,7 @@ func (d *draft) places(matches func(i int) bool) (list []int) {
 	return list
 }
 
-// names returns what the statement calls its tables, columns, windows and WITH queries.
+// names returns the names that the statement uses for its tables, columns, windows and WITH queries.
 func (d *draft) names() (list []string) {
 	for i, t := range d.tokens {
 		isDefined := d.at(i-1) == "as" || (d.at(i+1) == "as" && d.at(i+2) == "(")

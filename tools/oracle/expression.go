@@ -73,7 +73,7 @@ func (g *generator) columnOf(t datum.OID) (string, bool) {
 	return pick(g, names), true
 }
 
-// produced returns a call of one of the producers in list.
+// produced returns a call of one of the given producers.
 func (g *generator) produced(list []producer, t datum.OID, depth int) *node {
 	if len(list) == 0 {
 		return g.form(t, depth)
@@ -120,7 +120,8 @@ func (g *generator) producerOf(list []producer) producer {
 	return pick(g, same)
 }
 
-// meaningful usually replaces argument i, a random text, with a word that the function understands, such as a format.
+// generator.meaningful usually replaces argument i, a random text, with a word that the function understands, such as
+// a format.
 func (g *generator) meaningful(p producer, i int, args []*node) {
 	name, ok := strings.CutPrefix(p.label, "function ")
 	if !ok || p.args[min(i, len(p.args)-1)] != datum.TextOID && p.args[min(i, len(p.args)-1)] != datum.NameOID || !g.chance(85) {

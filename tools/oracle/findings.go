@@ -74,7 +74,7 @@ func (f *findings) add(known listed, n int64, small *node, d difference) {
 	}
 }
 
-// unlisted counts the kinds that have no reason.
+// unlisted counts the kinds of difference for which listed.tsv gives no reason.
 func (f *findings) unlisted() int {
 	n := 0
 	for _, k := range f.kinds {

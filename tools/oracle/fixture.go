@@ -12,7 +12,7 @@ type fixture struct {
 	moments []string // the appended_at of each INSERT, in their order
 }
 
-// A fixtureStream has the columns k and x, with values below spread.
+// A fixtureStream has the columns k and x, whose values are less than the field spread.
 type fixtureStream struct {
 	name, options string
 	rows, spread  int

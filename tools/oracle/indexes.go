@@ -32,7 +32,8 @@ var indexFamilies = [][]datum.OID{
 	{arrayOf(datum.NumericOID)},
 }
 
-// scatteredValues make a value of each type from a number n below 10007. They have common prefixes, dense digits and ties.
+// scatteredValues holds expressions that make a value of each type from a number n below 10007. The values have common
+// prefixes, dense digits and ties.
 var scatteredValues = map[datum.OID][]string{
 	datum.Int2OID: {"n - 5000", "n % 7"}, datum.Int4OID: {"n * 1000 - 99", "n / 40"}, datum.Int8OID: {"1800000000000000000 + n"},
 	datum.NumericOID: {"(n - 5000) / 8.0", "1e20 + n", "-1e70 - n"}, datum.Float4OID: {"n / 7.0 - 99"}, datum.Float8OID: {"1 / (n - 5000.5)"},
@@ -47,7 +48,7 @@ var scatteredValues = map[datum.OID][]string{
 	arrayOf(datum.NumericOID): {"array[n / 3, n % 3]"},
 }
 
-// sessionStyles must not change what an index finds.
+// sessionStyles are settings of a session that must not change what an index finds.
 var sessionStyles = []string{
 	"set timezone = 'UTC'; set datestyle = 'ISO, MDY'; set extra_float_digits = 1; set bytea_output = hex",
 	"set timezone = 'Pacific/Apia'; set datestyle = 'German, DMY'; set extra_float_digits = -3; set bytea_output = escape",
@@ -62,7 +63,8 @@ type indexedCase struct {
 	id      string // the unique value of row g
 	indexes []indexedValue
 
-	scattered map[string]string // the value in row n of each column that does not follow the log
+	// For each column whose values do not rise along the log, the expression for its value in row n.
+	scattered map[string]string
 }
 
 // indexedValue is an index that the node has accepted.
@@ -106,7 +108,7 @@ func (c *campaign) indexes(ctx context.Context, program string) (_ *findings, er
 	return w.found, nil
 }
 
-// tryIndexes runs one case. The first session scans.
+// tryIndexes runs one case. The first session answers each query with a plain scan.
 func (w *worker) tryIndexes(ctx context.Context, n int64, sessions []*postgres) error {
 	c := &indexedCase{name: fmt.Sprint("case_", n), scattered: make(map[string]string)}
 	c.generator = &generator{rng: rand.New(rand.NewPCG(w.seed, uint64(n))), catalog: catalogOnce()}
@@ -159,7 +161,8 @@ func awaitNoRows(ctx context.Context, node *postgres, from string) error {
 	return fmt.Errorf("there are still rows in %s", from)
 }
 
-// archive moves all rows to the archive, and then adds some that stay on the node, and an index that has to read both kinds.
+// archive moves all rows to the archive. Then it adds some rows that stay on the node, and creates an index, which has
+// to read both kinds of rows.
 func (c *indexedCase) archive(ctx context.Context, node *postgres, run func(sql string) error) error {
 	if err := run("alter stream " + c.name + " set (local_retention = '1s')"); err != nil {
 		return err
@@ -179,7 +182,8 @@ func (c *indexedCase) archive(ctx context.Context, node *postgres, run func(sql 
 	return nil
 }
 
-// compareIndexed passes over a query whose scan fails: an index may spare it the entry with the error.
+// compareIndexed compares the answer of a plain scan with the answers that use indexes. It skips the query if the scan
+// fails, because an index may avoid the entry that causes the error.
 func (w *worker) compareIndexed(ctx context.Context, n int64, sql string, sessions []*postgres) (err error) {
 	var d difference
 	if d.theirs, err = sessions[0].ask(ctx, sql); err != nil || d.theirs.code != "" {
@@ -240,8 +244,8 @@ func (c *indexedCase) build(run func(sql string) error) error {
 	return run(fmt.Sprintf("trim stream %s to %d", c.name, 1+c.rng.IntN(2)*c.rng.IntN(600)))
 }
 
-// insert returns a run of rows in which each column has a usual value and a rare one, so that blocks differ. In a scattered
-// column, the usual value is another one in each row.
+// insert returns a run of rows in which each column has a usual value and a rare one, so that blocks differ. In a
+// scattered column, the usual value differs from row to row.
 func (c *indexedCase) insert() (sql string, rows int) {
 	rows, sql = 1+c.rng.IntN(500), "insert into "+c.name+" select g % 97, "+c.id
 	for _, col := range c.columns {

@@ -90,8 +90,9 @@ func (c *indexedCase) orderedQuery() string {
 	).Replace(sql)
 }
 
-// compareBesideWriter runs queries while the first session appends to the stream. Each reads it twice in one statement: as
-// planned, and behind an OFFSET, which no order, condition or join passes.
+// compareBesideWriter runs queries while the first session appends to the stream. Each query reads the stream twice in
+// one statement: once as planned, and once through a subquery with an OFFSET. The planner cannot push an order, a
+// condition or a join into that subquery.
 func (w *worker) compareBesideWriter(ctx context.Context, n int64, c *indexedCase, sessions []*postgres) (err error) {
 	stop, stopped := make(chan struct{}), make(chan error)
 	go func() { stopped <- c.keepAppending(ctx, sessions[0], stop) }()

@@ -32,7 +32,7 @@ type judge struct {
 type transaction struct {
 	began    int  // how many rows were committed when it began
 	snapshot int  // how many of them it sees
-	fixed    bool // snapshot does not change any more
+	fixed    bool // the field snapshot does not change any more
 	failed   bool
 	rows     []string // the rows that it has inserted
 	saved    int      // how many of them its savepoint keeps
@@ -44,7 +44,7 @@ type answered struct {
 	got outcome
 }
 
-// check returns an error if got is no valid answer to the next step of t.
+// check returns an error unless the given outcome is a valid answer to the next step of t.
 func (j *judge) check(ctx context.Context, t *transaction, s step, got outcome) error {
 	switch {
 	case s.verb == verbBatch:
@@ -82,7 +82,7 @@ func (j *judge) checkStatement(ctx context.Context, t *transaction, s step, got 
 	if want.code == "" {
 		j.must(ctx, j.others, j.shape.insert(withoutKeys(j.committed[t.snapshot:], t.rows), false))
 		want = j.send(ctx, j.own, s.sql)
-	} else if strings.Contains(s.sql, "where k =") { // it may look for another key
+	} else if strings.Contains(s.sql, "where k =") { // the read may look for a key other than the conflicting one
 		j.must(ctx, j.own, "rollback; begin; "+j.shape.insert(t.rows, true))
 		want = j.send(ctx, j.own, s.sql)
 	}
@@ -111,11 +111,12 @@ func (j *judge) checkCommit(ctx context.Context, t *transaction, s step, got out
 			}
 		}
 	}
-	j.committed = append(j.committed, t.rows...) // the next fill finds duplicates
+	j.committed = append(j.committed, t.rows...) // the next call of fill detects any duplicate keys
 	return expect(got, outcome{results: "COMMIT [] "})
 }
 
-// mayRefuse reports whether got is a refusal that another session's commit justifies. It counts such refusals.
+// mayRefuse reports whether the given outcome is a refusal that another session's commit justifies. It counts such
+// refusals.
 func (j *judge) mayRefuse(t *transaction, s step, got outcome) bool {
 	concurrent := j.committed[t.began:]
 	lostKey := j.shape.onConflict != "" && len(withoutKeys(concurrent, t.rows)) < len(concurrent)
@@ -127,7 +128,7 @@ func (j *judge) mayRefuse(t *transaction, s step, got outcome) bool {
 	return ok
 }
 
-// withoutKeys returns the rows whose keys are not among those of taken.
+// withoutKeys returns the rows of the first list whose keys do not occur in the second list.
 func withoutKeys(rows, taken []string) []string {
 	return slices.DeleteFunc(slices.Clone(rows), func(row string) bool {
 		key, _, _ := strings.Cut(row, " ")

@@ -29,7 +29,8 @@ const (
 var (
 	lawIndexes = []string{"(n)", "(request)", "(service)", "(level)", "using brin (at)", "(((doc ->> 'cause')::int))"}
 
-	// X and Y stand for two tables. Each query has a rare filter and close links, so that its result is small.
+	// X and Y stand for two tables. Each query has a filter that few rows pass, and join conditions that match few
+	// rows, so that its result is small.
 	rareFilters = []string{"X.level = 'error'", "X.customer = 77", "X.n in (5, 6000)", "X.entry_id between 900 and 940",
 		"X.request = md5('50')", "X.n % 3000 = 1", "X.at between to_timestamp(1700005000) and to_timestamp(1700005020)"}
 	commonFilters = []string{"X.service = 1", "X.level = 'info'", "X.level <> 'debug'", "X.level is not null", "X.n > 300",
@@ -88,13 +89,13 @@ func (q lawQuery) reordered(g *generator) lawQuery {
 	return q
 }
 
-// over returns the query's text for the stream that has the given number of indexes.
+// lawQuery.over returns the query's text for the stream that has the given number of indexes.
 func (q lawQuery) over(indexes int) string {
 	stream := fmt.Sprintf("events_%d ", indexes)
 	return "select " + q.result + " from " + stream + strings.Join(q.tables, ", "+stream) + " where " + strings.Join(q.conds, " and ")
 }
 
-// laws runs the campaign, in turns on the streams' member and on a node without a replica.
+// laws runs the campaign, alternately on the streams' member and on a node without a replica.
 func (c *campaign) laws(ctx context.Context, program string, out io.Writer) (err error) {
 	nodes, err := startNodes(ctx, program, 2)
 	if err != nil {
@@ -172,7 +173,7 @@ func (m *measured) run(ctx context.Context, node *postgres) error {
 	m.answer = fmt.Sprintf("%s", rows)
 	plan, err := node.rows(ctx, "explain analyze "+m.sql)
 	for _, match := range entriesRead.FindAllStringSubmatch(fmt.Sprintf("%s", plan), -1) {
-		n, _ := strconv.Atoi(match[1]) // it has only digits
+		n, _ := strconv.Atoi(match[1]) // the match has only digits
 		m.entries += n
 	}
 	return err

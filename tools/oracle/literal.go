@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// literals holds values of each type as SQL, including the edge cases. The first value is the simplest, which
-// shrinking tries.
+// literals holds values of each type as SQL, including the edge cases. The first value is the simplest one, and is
+// used to shrink a statement.
 var literals = map[datum.OID][]string{
 	datum.BoolOID:    {"true", "false", "null::bool"},
 	datum.Int2OID:    {"1::int2", "0::int2", "(-1)::int2", "2::int2", "7::int2", "32767::int2", "(-32768)::int2", "null::int2"},

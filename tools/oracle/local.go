@@ -32,7 +32,7 @@ func (s stream) payload(id int64) string {
 	return fmt.Sprintf(`{"n": %d, "word": "%s%d"}`, id, s.name, id%3)
 }
 
-// create makes the table of the same rows in PostgreSQL.
+// create returns the statements that create a table with the same rows in PostgreSQL.
 func (s stream) create() []string {
 	list := []string{"create temp table " + s.name + " (entry_id int8 not null, term int8 not null, appended_at timestamptz not null, data bytea not null)"}
 	for id := int64(1); id <= s.n; id++ {

@@ -193,8 +193,8 @@ var catalogQueries = []string{
 	on relname in ('m0', 'm1', 'm2') where rolname = 'm_role'`,
 }
 
-// compareAll compares the catalogs and the rows. PostgreSQL would make a read wait for the locks of an open transaction, so
-// it reads the rows only if there is none.
+// compareAll compares the catalogs and the rows. PostgreSQL would make a read wait for the locks of an open
+// transaction, so the rows are compared only if no transaction is open.
 func (t twins) compareAll(ctx context.Context) error {
 	locks, err := answerOf(ctx, t.theirs, "select from pg_stat_activity where state = 'idle in transaction'")
 	if err != nil || !strings.HasPrefix(locks.results, "SELECT 0") {

@@ -12,12 +12,12 @@ import (
 )
 
 // A corpus holds the queries of test scripts, split into tokens. Exchanging tokens between them produces queries that
-// the generator's grammar cannot.
+// the generator's grammar cannot produce.
 type corpus struct {
 	queries []corpusQuery
 	strings []string
-	calls   []string // names before a bracket
-	groups  []string // what stands in brackets
+	calls   []string // the names that precede an opening bracket
+	groups  []string // the contents of brackets
 }
 
 type corpusQuery struct {

@@ -18,7 +18,7 @@ type nesting struct {
 	depth     int      // how many more levels of subqueries are allowed
 	relations []string // streams and WITH queries
 	own       []string // the aliases of the nearest FROM
-	outer     []string // those of the enclosing queries
+	outer     []string // the aliases of the enclosing queries
 }
 
 // fill turns a form into a node. It replaces each word in braces with a random part.
@@ -100,8 +100,8 @@ func (s nesting) newName(prefix string) string {
 	return fmt.Sprint(prefix, *s.named)
 }
 
-// query returns a query from one of the forms listed under word. In those forms, FROM stands for a generated FROM
-// clause, whose relations the other parts read.
+// query returns a query from one of the forms listed under the given word. In those forms, FROM stands for a generated
+// FROM clause, whose relations the other parts read.
 func (s nesting) query(word string) *node {
 	n := &node{open: true, simpler: []string{simplest[word] + " from " + s.relations[0]}}
 	if s.depth > 0 && s.chance(35) {
@@ -119,8 +119,8 @@ func (s nesting) query(word string) *node {
 	return n
 }
 
-// with generates WITH queries, each of which is likely to read the previous one. It also returns the scope that
-// follows them.
+// nesting.with generates WITH queries, each of which is likely to read the previous one. It also returns the scope
+// that follows them.
 func (s nesting) with() (*node, nesting) {
 	n := text("with recursive ")
 	for i := range 1 + s.rng.IntN(3) {
@@ -139,7 +139,7 @@ func (s nesting) with() (*node, nesting) {
 
 const columnNames = "(entry_id, appended_at, k, x)"
 
-// from makes the items of FROM, and returns the scope of the other clauses.
+// nesting.from generates the items of FROM, and returns the scope for the query's other clauses.
 func (s nesting) from() (*node, nesting) {
 	n, s := s.item(false)
 	joined := 0 // the index of the first item that ON may read

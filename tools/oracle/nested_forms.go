@@ -1,6 +1,6 @@
 package main
 
-// simplest are the select lists with which a query of each kind is shrunk.
+// simplest holds, for each kind of query, the select list that replaces the generated one when the query is shrunk.
 var simplest = map[string]string{
 	"rows": "select entry_id, appended_at, k, x", "column": "select k", "value": "select max(k)", "existence": "select",
 }
@@ -31,7 +31,7 @@ var forms = map[string][]string{
 		"select FROM where {link}", "select 1 FROM where {link} and {condition}", "select {number} FROM{where}",
 		"select {aggregate} FROM where {link}", "select FROM where {link}{limit}",
 	},
-	"step": { // of the recursive query @
+	"step": { // the step of the recursive query @
 		"select entry_id, appended_at, k, (x + {outer}) % 3 from @",
 		"select s.entry_id, s.appended_at, s.k, s.x from @ join {stream} s on s.{id} = @.x",
 		"(with p as (select * from @) select entry_id, appended_at, k, (select max(x) + 1 from p) % 4 from p)",
@@ -93,7 +93,8 @@ var forms = map[string][]string{
 	"and bound":    {"", " and {tie or bound}"},
 	"tie or bound": {"{r|s}.{id} = {r|s}.{id}", "r.{id} = s.{id}", "{r|s}.{id} {op} {n}", "{r|s}.{id} {in (1, 3)|= $1|is null}"},
 
-	// These read the stream that does not fit into a small work_mem. None compares each row with all others.
+	// These forms read the stream that does not fit into a small work_mem. None of them compares each row with all
+	// other rows.
 	"large": {
 		"select count(*), sum(r.x) from large r where {|not }exists (select from large s where {pair})",
 		"select sum((select {count|min|sum}(s.x) from large s where {pair})) from large r",
@@ -109,8 +110,9 @@ var forms = map[string][]string{
 	},
 	"pair": {"s.{id} = r.{id}", "s.{id} = r.{id} and s.{id} {op} r.{id}", "s.{id} = r.{id} + 1 and s.x % 3 = 0"},
 
-	// Several shortcuts begin only after a plan has repeated a part often enough: a recursion keeps the table that it joins
-	// with, and a subquery hashes or sorts its stream. These runs are long enough, and put one shortcut into another.
+	// Several shortcuts begin only after a plan has repeated a part often enough: a recursion keeps the table that it
+	// joins with, and a subquery hashes or sorts its stream. These forms run long enough for that, and nest one
+	// shortcut inside another.
 	"long run": {
 		"with recursive r(n, v) as ({walk}) select count(*), sum(n * v) from r",
 		"with recursive r(n, v) as ({walk}) select count(*), sum(n * v) from r",

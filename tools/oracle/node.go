@@ -10,10 +10,10 @@ import (
 type node struct {
 	parts []any     // string or *node
 	t     datum.OID // the type of an expression; 0 if the node is not an expression
-	label string    // names the differences that it causes
+	label string    // the name under which the differences that it causes are reported
 	query bool      // a whole SELECT
 	open  bool      // it reads columns of an enclosing query
-	// simpler are texts that may stand in its place.
+	// simpler lists texts that may replace the node when a statement is shrunk.
 	simpler []string
 }
 
@@ -69,8 +69,8 @@ func (n *node) replaced(old, with *node) *node {
 	return &out
 }
 
-// closed returns the tree with every column replaced by a literal of its type. behind is the literal's index, where 0
-// is the simplest.
+// closed returns the tree with every column replaced by a literal of its type. The argument is the index of the
+// literal to use, where 0 is the simplest.
 func (n *node) closed(behind int) *node {
 	if n.label == "column" {
 		list := literals[n.t]

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/sqltests"
 )
 
-// temporaryNodes are a cluster whose directory is removed when it is closed.
+// temporaryNodes is a cluster whose directory is removed when the cluster is closed.
 type temporaryNodes struct {
 	*sqltests.Cluster
 	dir string

@@ -11,7 +11,7 @@ import (
 
 const withoutSteps = "set enable_simplify = off; set enable_narrowing = off; set enable_join_planning = off"
 
-// variants are the settings under all of which a query must have the same answer.
+// variants lists several combinations of settings. A query must have the same answer under all of them.
 var variants = []struct{ name, set string }{
 	{"", ""},
 	{" without the planner's steps", withoutSteps},
@@ -30,7 +30,8 @@ type panel struct {
 	closers []func() error
 }
 
-// plans runs a campaign of nested queries over the streams of fixture.go. released may be empty.
+// plans runs a campaign of nested queries over the streams of fixture.go. The parameter released is the program of the
+// previous release, and may be empty.
 func (c *campaign) plans(ctx context.Context, program, released string) (_ *findings, err error) {
 	p := &panel{}
 	defer func() { err = errors.Join(err, p.close()) }()

@@ -58,7 +58,7 @@ func rowText(values []*string) string {
 // A postgres is one connection to PostgreSQL or to WALLE.
 type postgres struct {
 	conn     *pgconn.PgConn
-	warnings []string // of the present statement
+	warnings []string // the warnings of the current statement
 }
 
 // settings are the settings that both sides start with.
@@ -102,7 +102,7 @@ func (p *postgres) ask(ctx context.Context, sql string, args ...string) (answer,
 	return p.askTyped(ctx, sql, parameters(args), nil)
 }
 
-// askBound is ask for a statement that may use two parameters of type bigint: $1 is 5, and $2 is null.
+// askBound is like ask, for a statement that may use two parameters of type bigint: $1 is 5, and $2 is null.
 func (p *postgres) askBound(ctx context.Context, sql string) (answer, error) {
 	return p.askTyped(ctx, sql, [][]byte{[]byte("5"), nil}, []uint32{pgtype.Int8OID, pgtype.Int8OID})
 }

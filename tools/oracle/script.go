@@ -100,7 +100,7 @@ func (s *script) statement(ctx context.Context, n int64, sql string) error {
 
 var missing = regexp.MustCompile(`^(?:function|type|operator) "?(\w+).* does not exist$`)
 
-// made reports whether an error is about a missing function or type that the script has created in PostgreSQL.
+// script.made reports whether an error is about a missing function or type that the script has created in PostgreSQL.
 func (s *script) made(ctx context.Context, a answer) bool {
 	name := missing.FindStringSubmatch(a.text)
 	if name == nil {
@@ -161,7 +161,7 @@ type tables struct {
 }
 
 func (t tables) Relation(schema, name string) (relation.Relation, bool) {
-	if schema == "public" { // whatever the search path finds
+	if schema == "public" { // leave the name unqualified, so that PostgreSQL's search path resolves it
 		schema = ""
 	} else {
 		schema = quoted(schema) + "."

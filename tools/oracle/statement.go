@@ -46,7 +46,7 @@ type source struct {
 	columns []column
 }
 
-// source makes rows to select from; alias tells several of them apart.
+// source generates rows to select from. The alias distinguishes the sources of one query.
 func (g *generator) source(alias string) source {
 	if g.table != nil {
 		return g.table.source(alias)
@@ -87,7 +87,7 @@ func qualified(alias string, columns []column) []column {
 	return out
 }
 
-// over calls make with the given columns in scope.
+// generator.over calls the given function with the given columns in scope.
 func (g *generator) over(columns []column, make func() *node) *node {
 	before := g.columns
 	g.columns = append(before[:len(before):len(before)], columns...)
@@ -121,7 +121,8 @@ func (g *generator) plain() *node {
 	})
 }
 
-// aggregate makes a call of an aggregate over the columns in scope; id breaks ties.
+// aggregate generates a call of an aggregate over the columns in scope. The column id breaks ties in the order of the
+// input.
 func (g *generator) aggregate(id string, window bool) *node {
 	a := pick(g, aggregates)
 	var args []any

@@ -11,7 +11,7 @@ import (
 const (
 	changesOfCase = 25
 	queriesOfCase = 21
-	sizeOfCase    = 1 + changesOfCase + queriesOfCase + 3 // with CREATE and the descriptions
+	sizeOfCase    = 1 + changesOfCase + queriesOfCase + 3 // includes the CREATE and the three descriptions
 )
 
 // streams runs a campaign in which each case is a stream in a node of the program, and a table in PostgreSQL.

@@ -25,7 +25,8 @@ const (
 	// fault does not hide the others.
 	mostFaults  = 50
 	leaderLease = 5 * time.Second
-	// A statement has this statement_timeout, and has to be answered within patience, even on a busy machine.
+	// A statement runs with this statement_timeout. Its answer has to arrive within the time patience, even on a busy
+	// machine.
 	survivorTimeout, patience = "set statement_timeout = '200ms'", 20 * time.Second
 )
 
@@ -42,7 +43,7 @@ type survival struct {
 	mu       sync.Mutex // guards what follows
 	codes    map[string]int
 	internal map[string]string // the shortest statement for each message of XX000
-	accepted map[string]string // the same for each error that only PostgreSQL has
+	accepted map[string]string // the shortest statement for each error that only PostgreSQL reports
 }
 
 // survive runs a survival campaign. If the campaign has a PostgreSQL, it also prints the statements that only WALLE
@@ -80,7 +81,7 @@ func (s *survival) restart(ctx context.Context) error {
 	return s.node.Act(ctx, 1, "start", "--memory", fmt.Sprint(survivorMiB, "MiB"))
 }
 
-// prepare gives the node its limit, and the streams that the statements read.
+// prepare sets the node's memory limit, and creates the streams that the statements read.
 func (s *survival) prepare(ctx context.Context) error {
 	if err := s.restart(ctx); err != nil {
 		return err
@@ -143,7 +144,7 @@ func (s *survival) runBesideLeader(ctx context.Context) error {
 		case <-time.After(100 * time.Millisecond):
 		}
 		sent := time.Now()
-		_, err := leader.rows(ctx, "insert into leader values ('')") // which renews the lease
+		_, err := leader.rows(ctx, "insert into leader values ('')") // the insert renews the lease
 		if late := time.Since(renewed); err == nil && late > leaderLease {
 			err = fmt.Errorf("its lease was not renewed for %v", late)
 		}
@@ -250,7 +251,7 @@ func peakMiB(pid int) int {
 	if found == nil {
 		return 0
 	}
-	kB, _ := strconv.Atoi(string(found[1])) // they are digits
+	kB, _ := strconv.Atoi(string(found[1])) // the match has only digits
 	return kB >> 10
 }
 

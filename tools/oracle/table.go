@@ -18,7 +18,8 @@ type table struct {
 
 type tableColumn struct {
 	column
-	// good are values that the column has accepted. A statement tries one new value, so it has at most one error.
+	// The field good lists values that the column has accepted. A statement tries one new value, so it has at most one
+	// error.
 	good []string
 }
 
@@ -145,7 +146,7 @@ func (g *generator) columnValue(t datum.OID) string {
 	return literal
 }
 
-// insertQuery copies a row, with the value of any column in column i.
+// insertQuery copies a row, but puts the value of a random column into column i.
 func (g *generator) insertQuery(t *table, i int) change {
 	t.rows++
 	values := strings.Split(t.names(), ", ")

@@ -80,7 +80,7 @@ func consistencyOf(level string) string {
 
 // outcome is the answer to a Query.
 type outcome struct {
-	code     string   // SQLSTATE; the rest is empty if it is set
+	code     string   // the SQLSTATE; if it is set, the other fields are empty
 	results  string   // all tags and rows
 	inserted []string // in the format of shape.row
 }

@@ -28,7 +28,7 @@ type Cluster struct {
 	Nodes []*launch.Node
 
 	firstPID atomic.Int64
-	cut      atomic.Bool // the bytes from and to n1 are lost, and its connections stay open
+	cut      atomic.Bool // if set, all bytes from and to n1 are lost, but its connections stay open
 }
 
 // Start starts a cluster that ends with the test, and waits until it has formed. env is added to the nodes' variables.
@@ -139,7 +139,7 @@ func isOpenedBy(pid int64, conn net.Conn) bool {
 	}
 	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
 	return slices.ContainsFunc(files, func(file string) bool {
-		name, _ := os.Readlink(file) // it may have been closed
+		name, _ := os.Readlink(file) // the file may have been closed meanwhile
 		return slices.Contains(sockets, name)
 	})
 }

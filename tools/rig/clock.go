@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// OffsetClocks returns a patch of cmd/walle that sets the clocks of nodes ahead, by their names. Processes of one machine
+// OffsetClocks returns a patch of cmd/walle that sets the clock of each named node ahead. Processes of one machine
 // cannot have different times of day otherwise.
 func OffsetClocks(ahead map[string]time.Duration) *Patch {
 	micros := make(map[string]int64)

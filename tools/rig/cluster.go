@@ -19,8 +19,8 @@ type Config struct {
 	Flags   []string // more flags for walle start
 	Nodes   int      // how many nodes found the cluster
 	Spares  int      // how many more nodes join it
-	Vacant  int      // how many more machines stay down until Occupy
-	Disk    int64    // the bytes of each node's disk; 0 takes plain directories
+	Vacant  int      // how many more machines stay down until Node.Occupy is called
+	Disk    int64    // the size of each node's disk in bytes; with 0, the nodes use plain directories
 	Layout  []Slot   // has a place for each node, or is nil
 	Home    string   // the region of the layout in which the clients and their streams stay; "" is all
 	Proxy   bool     // clients reach each node through a Proxy
@@ -92,8 +92,8 @@ func (c *Cluster) addNode(name string) (*Node, error) {
 	return n, err
 }
 
-// Clone returns a node with the name and flags of original, on another host and disk. It is marked as an Outcast, and
-// is not started.
+// Clone returns a node with the name and flags of the original node, on another host and disk. It is marked as an
+// Outcast, and is not started.
 func (c *Cluster) Clone(original *Node, host *Host, disk *Disk) *Node {
 	n := c.newNode(host, original.Name, disk)
 	n.Log, n.seeds, n.Advertises = c.site.Path("clone.log"), original.seeds, original.Advertises
@@ -145,7 +145,8 @@ func (c *Cluster) Medium() Medium {
 	return least
 }
 
-// URL is for a client that takes the first node that answers. It includes the vacant machines, which may join later.
+// URL returns a connection string for a client that uses the first node that answers. The string includes the vacant
+// machines, which may join later.
 func (c *Cluster) URL() string {
 	var addrs []string
 	for _, n := range c.Machines() {

@@ -33,7 +33,7 @@ type Disk struct {
 	fills int        // number of faults that keep it full
 	freed time.Time  // when it was last full; zero if never
 
-	// Like fills and freed, for FillUpTo.
+	// These two fields are like the fields fills and freed, but for FillUpTo.
 	partialFills int
 	partlyFreed  time.Time
 }
@@ -73,7 +73,7 @@ func newDisk(dir string, size int64, m Medium) (*Disk, error) {
 	if err != nil {
 		return nil, fmt.Errorf("mount a disk of %d bytes: %w", size, err)
 	}
-	d.empty, _ = availableIn(dir) // where that fails, so does PercentUsed
+	d.empty, _ = availableIn(dir) // if this fails, PercentUsed fails too
 	return d, os.MkdirAll(d.Data(), 0o755)
 }
 
@@ -122,8 +122,8 @@ func (d *Disk) removeLocked(filler string) {
 	}
 }
 
-// FillUpTo fills the disk until only left bytes are free. Call free to release the space, even after an error. Unlike
-// Fill, FillUpTo does not excuse a node's exit.
+// FillUpTo fills the disk until only the given number of bytes is free. Call free to release the space, even after an
+// error. Unlike Fill, FillUpTo does not excuse a node's exit.
 func (d *Disk) FillUpTo(left int64) (free func(), err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -201,7 +201,7 @@ func (d *Disk) CopyTo(dir string) error {
 	return os.CopyFS(dir, os.DirFS(d.Data()))
 }
 
-// Restore replaces the data by that of another disk, or by nothing if that is nil.
+// Restore replaces the disk's data with the data of another disk. If the argument is nil, it only deletes the data.
 // The node must be down.
 func (d *Disk) Restore(from *Disk) error {
 	d.mu.Lock()

@@ -31,7 +31,7 @@ func newDevice(size int64) (_ *device, err error) {
 		return nil, fmt.Errorf("memfd_create: %w", err)
 	}
 	memory := os.NewFile(uintptr(fd), "disk")
-	defer memory.Close() // the loop device keeps it
+	defer memory.Close() // the loop device keeps the memory alive
 	if err := memory.Truncate(size); err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func attachLoop(file *os.File) (*os.File, error) {
 			return loop, nil
 		}
 		loop.Close()
-		if !errors.Is(err, unix.EBUSY) { // another process was faster
+		if !errors.Is(err, unix.EBUSY) { // EBUSY means that another process has taken the device first, so try the next one
 			return nil, fmt.Errorf("configure %s: %w", loop.Name(), err)
 		}
 	}
@@ -147,7 +147,7 @@ func OwnMounts() error {
 	runtime.LockOSThread() // a namespace belongs to a thread
 	defer runtime.UnlockOSThread()
 	if err := unix.Unshare(unix.CLONE_NEWNS); err != nil {
-		return nil // as in a container without privileges, where nothing can be mounted either
+		return nil // this happens in a container without privileges, where nothing can be mounted anyway
 	}
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		return fmt.Errorf("make the mounts private: %w", err)
@@ -155,8 +155,9 @@ func OwnMounts() error {
 	return syscall.Exec(program, os.Args, append(os.Environ(), marker+"=1"))
 }
 
-// ShowMemoryLimit makes the processes that this program starts from now on see a container with so many bytes. Nothing
-// enforces the limit, so compare it with their PeakMemory. It needs OwnMounts, which hides the change from other programs.
+// ShowMemoryLimit makes the processes that this program starts from now on see a container with the given memory
+// limit. Nothing enforces the limit, so compare it with the PeakMemory of those processes. ShowMemoryLimit needs
+// OwnMounts, which hides the change from other programs.
 func ShowMemoryLimit(bytes int64) error {
 	const groups = "/sys/fs/cgroup"
 	if os.Getenv(marker) == "" {

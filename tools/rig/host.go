@@ -47,7 +47,7 @@ func (h *Host) Addr(i int) string {
 	return fmt.Sprint(network.HostIP(h.Number), ":", firstPort+i)
 }
 
-// within calls f so that the sockets and processes that it makes are on the host.
+// within calls f so that the sockets that f opens, and the processes that f starts, are on this host.
 func (h *Host) within(f func() error) error {
 	if h.site.Network == nil {
 		return f()

@@ -37,7 +37,7 @@ type Node struct {
 	Joins      bool     // Introduce gives it --join, and not --cluster
 	seeds      []string // the --join or --cluster flag that Introduce has set
 
-	Outcast  atomic.Bool  // the cluster has to refuse it, so it may end with exit code 1
+	Outcast  atomic.Bool  // the cluster has to refuse this node, so the node may exit with code 1
 	Damaged  atomic.Bool  // its files are damaged, so it may end with exit code 1 or 3
 	Refusals atomic.Int64 // how often it has ended for one of these reasons
 
@@ -103,10 +103,10 @@ func (n *Node) Occupy() {
 // IsMember reports whether the machine is not vacant.
 func (n *Node) IsMember() bool { return n.occupy.Load() == nil }
 
-// URL is for a client of this node alone.
+// URL returns a connection string for this node alone.
 func (n *Node) URL() string { return urlOf(n.SQL) }
 
-// Do does steps in a new session on the node.
+// Do runs the steps in a new session on the node.
 func (n *Node) Do(ctx context.Context, steps ...Step) error {
 	return n.Host.site.Do(ctx, n.URL(), steps...)
 }

@@ -53,7 +53,7 @@ func CanDelaySyncs() bool {
 }
 
 // DelaySyncs makes each sync of the server's current process take longer, until lift is called. A process that is
-// killed meanwhile may not exit before that.
+// killed meanwhile may not exit until lift is called.
 func (s *Server) DelaySyncs(ctx context.Context, delay time.Duration) (lift func(), err error) {
 	pid := s.PID()
 	if pid == 0 {

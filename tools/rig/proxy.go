@@ -9,7 +9,7 @@ import (
 
 // A Proxy passes TCP connections on to a server on its host, as a sidecar or a load balancer does.
 type Proxy struct {
-	holding sync.RWMutex // locked while it buffers
+	holding sync.RWMutex // locked while the proxy holds data back
 }
 
 // newProxy listens at an address of the host until the site is closed.
@@ -39,8 +39,8 @@ func (h *Host) newProxy(i int, target string) (*Proxy, error) {
 	return p, nil
 }
 
-// Buffer holds back what clients send until flush is called. The server then gets it, even if the clients gave up long
-// ago.
+// Buffer holds back the data that clients send, until flush is called. The server then gets the data, even if the
+// clients gave up long ago.
 func (p *Proxy) Buffer() (flush func()) {
 	p.holding.Lock()
 	return p.holding.Unlock
@@ -62,7 +62,7 @@ func (p *Proxy) pass(ctx context.Context, client, server net.Conn) {
 	sending.Wait()
 }
 
-// A heldReader returns what it has read only when the proxy does not buffer.
+// A heldReader delays the data that it has read for as long as the proxy is buffering.
 type heldReader struct {
 	from    io.Reader
 	holding *sync.RWMutex

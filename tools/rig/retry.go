@@ -15,7 +15,7 @@ const Patience = 2 * time.Minute
 // ErrWrong marks an error that waiting cannot mend.
 var ErrWrong = errors.New("a wrong answer")
 
-// Retry repeats try until it succeeds or returns ErrWrong, at most for the time limit.
+// Retry calls the function try until it succeeds or returns ErrWrong, or until the time limit has passed.
 func Retry(ctx context.Context, limit time.Duration, try func(context.Context) error) (err error) {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -32,7 +32,7 @@ type Server struct {
 	changed  sync.Cond
 	process  *launch.Process // nil while it is down
 	holds    int             // how many faults keep it down
-	freezes  int             // how many of these keep it frozen
+	freezes  int             // how many of those faults keep it frozen
 	signaled bool            // the process was told to end
 	retired  bool
 	unclean  error // the failure of the last process, even if it was told to end
@@ -49,7 +49,8 @@ const (
 	panicCode    = 2                      // the exit code of a Go program that panics
 )
 
-// NewServer returns a server that ends with the site. From Start on, it calls command for each of its processes.
+// NewServer returns a server that ends with the site. After Start, the server calls the given function to get the
+// command for each new process.
 func (h *Host) NewServer(name string, command func() *exec.Cmd) *Server {
 	s := &Server{Name: name, Host: h, Log: h.site.Path(name + ".log"), command: command}
 	s.changed.L = &s.mu
@@ -91,7 +92,7 @@ func (s *Server) launch() (*launch.Process, error) {
 		return nil, nil
 	}
 	cmd := s.command()
-	// if this fails, so does launch.Start below.
+	// The error can be ignored: if the log cannot be opened, launch.Start fails too.
 	if out, err := os.OpenFile(s.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644); err == nil {
 		fmt.Fprintf(out, "rig: %s: %v\n", time.Now().Format(time.StampMilli), cmd)
 		out.Close()
@@ -132,11 +133,11 @@ func (s *Server) change(f func()) {
 
 func (s *Server) signalLocked(sig syscall.Signal) {
 	if s.process != nil {
-		_ = s.process.Signal(sig) // it may have ended just now
+		_ = s.process.Signal(sig) // the process may have ended just now
 	}
 }
 
-// Down sends a signal that ends the process, and holds the server down until up is called.
+// Down sends a signal that ends the process, and holds the server down until the returned function is called.
 func (s *Server) Down(sig syscall.Signal) (up func()) {
 	s.change(func() {
 		s.holds++
@@ -157,14 +158,14 @@ func (s *Server) AwaitEnd() error {
 	return s.unclean
 }
 
-// Kill is Down with SIGKILL, and returns when the process has ended.
+// Kill is like Down with SIGKILL, but returns only when the process has ended.
 func (s *Server) Kill() (up func()) {
 	up = s.Down(syscall.SIGKILL)
-	_ = s.AwaitEnd() // the site knows of a failure before the signal
+	_ = s.AwaitEnd() // the site itself reports any failure that preceded the signal
 	return up
 }
 
-// Crash is Kill for the process and all its descendants.
+// Crash is like Kill, but also kills all descendants of the process.
 func (s *Server) Crash() (up func()) {
 	defer s.Freeze()() // frozen, so that it cannot react to the end of its children
 	family := s.Family()
@@ -172,7 +173,8 @@ func (s *Server) Crash() (up func()) {
 	return s.Kill()
 }
 
-// Stop is Down with SIGTERM. It returns when the process has ended, and fails unless it has done so cleanly.
+// Stop is like Down with SIGTERM, but returns only when the process has ended. It fails unless the process has exited
+// cleanly.
 func (s *Server) Stop() (up func(), err error) {
 	up = s.Down(syscall.SIGTERM)
 	overdue := time.AfterFunc(Patience, func() { s.Kill()() })
@@ -183,7 +185,8 @@ func (s *Server) Stop() (up func(), err error) {
 	return up, err
 }
 
-// Freeze stops the process with SIGSTOP until thaw. If it is killed meanwhile, it stays down until then.
+// Freeze stops the process with SIGSTOP until thaw is called. If the process is killed meanwhile, the server stays
+// down until that call.
 func (s *Server) Freeze() (thaw func()) {
 	s.change(func() {
 		s.holds++
@@ -211,7 +214,8 @@ func (s *Server) Retire() {
 	s.supervisor.Wait()
 }
 
-// Await repeats try until it succeeds, and otherwise adds the end of the server's log to its error.
+// Await calls the function try until it succeeds. If it never does, Await adds the end of the server's log to the
+// error.
 func (s *Server) Await(ctx context.Context, try func(context.Context) error) error {
 	if err := Retry(ctx, Patience, try); err != nil {
 		return fmt.Errorf("%s: %w; the end of its log:\n%s", s, err, launch.Tail(s.Log))

@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/tools/rig/network"
 )
 
-// MaxHosts is a number of hosts that is enough for any site's network.
+// MaxHosts is an upper bound on the number of hosts in a site's network.
 const MaxHosts = 32
 
 // A Site owns a temporary directory, and the hosts and servers in it. Only one goroutine at a time may add to it.
@@ -30,7 +30,8 @@ type Site struct {
 	cleanUps []func() error
 }
 
-// Open makes a site below the directory parent, which may be "". It takes over the network, or uses loopback if that is nil.
+// Open makes a site below the given directory, which may be "". The site takes over the given network, or uses
+// loopback if the network is nil.
 func Open(parent string, w *network.Network) (_ *Site, err error) {
 	s := &Site{Network: w, OnExit: func(Exit) {}}
 	if w != nil {
@@ -48,8 +49,8 @@ func Open(parent string, w *network.Network) (_ *Site, err error) {
 	return s, os.Chmod(s.Dir, 0o755) // PostgreSQL may run as another user
 }
 
-// Use calls work with a site on loopback, and then closes the site. The context is cancelled if a server exits by
-// itself.
+// Use calls the given function with a site on loopback, and then closes the site. The context is cancelled if a server
+// exits by itself.
 func Use(ctx context.Context, parent string, work func(context.Context, *Site) error) error {
 	s, err := Open(parent, nil)
 	if err != nil {
@@ -69,11 +70,11 @@ func Use(ctx context.Context, parent string, work func(context.Context, *Site) e
 // Path returns the path of a file in the site's directory.
 func (s *Site) Path(name string) string { return filepath.Join(s.Dir, name) }
 
-// OnClose adds a function for Close, which calls the last one first.
+// OnClose registers a function that Close will call. Close calls these functions in reverse order.
 func (s *Site) OnClose(f func() error) { s.cleanUps = append(s.cleanUps, f) }
 
-// Close ends all servers. It returns outcome, the result of the work on the site, joined with its own errors. It keeps
-// the directory if there is an error other than a cancellation, or if Keep is set.
+// Close ends all servers. Its argument is the result of the work on the site, which Close returns together with its
+// own errors. It keeps the directory if there is an error other than a cancellation, or if Keep is set.
 func (s *Site) Close(outcome error) error {
 	for _, f := range slices.Backward(s.cleanUps) {
 		outcome = errors.Join(outcome, f())

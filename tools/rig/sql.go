@@ -34,7 +34,7 @@ func (s *Site) Connect(ctx context.Context, url string, settings map[string]stri
 	return pgx.ConnectConfig(ctx, cfg)
 }
 
-// Do does steps in a new session.
+// Do runs the steps in a new session.
 func (s *Site) Do(ctx context.Context, url string, steps ...Step) error {
 	conn, err := s.Connect(ctx, url, nil)
 	if err != nil {
@@ -134,7 +134,7 @@ func Warnings(conn *pgx.Conn) []*pgconn.Notice {
 	return warnings
 }
 
-// Warned reports whether Warnings has any.
+// Warned reports whether Warnings returns any warning.
 func Warned(conn *pgx.Conn) bool { return len(Warnings(conn)) > 0 }
 
 // HangUp closes a session cleanly. An error only means that the connection was broken

@@ -10,7 +10,8 @@ import (
 // StoreLatency is what a request to a cloud's object store takes on an ordinary day.
 const StoreLatency = 100 * time.Millisecond
 
-// A Store is an S3 server. Nodes reach it through a proxy on the clients' host, so faults of those links hit it too.
+// A Store is an S3 server. Nodes reach it through a proxy on the clients' host, so faults of the links to that host
+// affect the store too.
 type Store struct {
 	Server  *seaweedfs.Server
 	Proxy   *seaweedfs.Proxy
@@ -34,7 +35,7 @@ func (s *Site) StartStore(ctx context.Context, latency time.Duration) (*Store, e
 	return st, nil
 }
 
-// Impose applies a fault to each new request, until lift or the next fault.
+// Impose applies a fault to each new request, until lift is called or another fault is imposed.
 func (s *Store) Impose(f seaweedfs.Fault) (lift func()) {
 	f.Delay += s.latency
 	s.Proxy.Impose(f)

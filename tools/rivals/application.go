@@ -23,7 +23,7 @@ const (
 
 // A database is a system that can serve an application. It has the relations orders and events, which all turns share.
 type database interface {
-	// application returns a connection. The first call creates the relations, with so many events.
+	// application returns a connection. The first call creates the relations, with the given number of events.
 	application(ctx context.Context, events int) (*pgconn.PgConn, error)
 }
 
@@ -51,7 +51,7 @@ func (c *sqlClient) application(ctx context.Context, events int) (*pgconn.PgConn
 		}
 	}
 	c.schema.filled = true
-	awaitIdle(ctx, time.Duration(events)*10*time.Microsecond) // for flushes and indexes
+	awaitIdle(ctx, time.Duration(events)*10*time.Microsecond) // wait for flushes and indexing to finish
 	return l.pg, nil
 }
 
@@ -68,10 +68,10 @@ const (
 type script struct {
 	title      string
 	statements []string
-	values     func(events int) int64 // $1 is random, and below this
-	rows       int                    // that the statements must return together
+	values     func(events int) int64 // returns the exclusive upper bound of the random parameter $1
+	rows       int                    // the total number of rows that the statements must return
 	mode       mode
-	beside     []*session // insert rows at a fixed rate meanwhile
+	beside     []*session // these sessions insert rows at a fixed rate while the script runs
 }
 
 var keyEvents = script{title: "a key's 20 events", values: func(events int) int64 { return int64(events / eventsPerKey) }, rows: eventsPerKey,
@@ -166,7 +166,7 @@ func (s script) runOnce(conn *pgconn.PgConn, value int64) (err error) {
 // query reads all events. Every system must give the same answer.
 type query struct {
 	title, text string
-	answer      string // of the first turn
+	answer      string // the answer of the first turn
 }
 
 func queries() []load {

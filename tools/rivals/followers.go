@@ -21,7 +21,7 @@ type followers struct{}
 const (
 	// appendPause keeps the appends apart, so that a follower cannot handle several at once.
 	appendPause = 10 * time.Millisecond
-	// minProcessorSeconds is ten of the ticks in which the kernel counts.
+	// minProcessorSeconds equals ten of the ticks in which the kernel measures processor time.
 	minProcessorSeconds = 0.1
 )
 
@@ -46,7 +46,7 @@ func (followers) run(ctx context.Context, t *turn) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	var waiting errgroup.Group // its sessions end with ctx at the latest
+	var waiting errgroup.Group // the waiting sessions end with ctx at the latest
 	for key := 1; key <= t.followers; key++ {
 		l, err := w.connect(ctx)
 		if err != nil {

@@ -13,8 +13,8 @@ import (
 // jobs is a backlog of small entries, which workers take in batches and acknowledge.
 type jobs struct {
 	contest.Metric
-	// locks makes PostgreSQL keep a transaction open for each batch. That saves one of two commits, but it does not count
-	// the attempts of a worker that crashes.
+	// The field locks makes PostgreSQL keep a transaction open for each batch. That saves one of two commits, but it
+	// does not count the attempts of a worker that crashes.
 	locks bool
 }
 
@@ -30,7 +30,7 @@ const (
 
 // A broker is a system that can run jobs.
 type broker interface {
-	// enqueue creates a queue with so many entries, or returns errors.ErrUnsupported.
+	// enqueue creates a queue with the given number of entries, or returns errors.ErrUnsupported.
 	enqueue(ctx context.Context, log string, entries int) error
 	// worker opens a connection, which is closed when ctx ends.
 	worker(ctx context.Context, log string, load jobs) (worker, error)

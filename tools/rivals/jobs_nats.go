@@ -47,7 +47,7 @@ func (n *nats) worker(ctx context.Context, log string, _ jobs) (worker, error) {
 	}, err
 }
 
-// exchange sends requests, and passes the first line of each of their replies to visit.
+// exchange sends requests, and passes the first line of each of their replies to the function visit.
 func (l natsLink) exchange(requests []byte, replies int, visit func(head string)) error {
 	if _, err := l.Write(requests); err != nil {
 		return err

@@ -43,7 +43,7 @@ func (p *postgresql) worker(ctx context.Context, log string, load jobs) (worker,
 // commitAndChain ends a batch's transaction, and begins that of the next one.
 const commitAndChain = "COMMIT AND CHAIN"
 
-// fill creates a log with so many entries, and then runs statements on it.
+// fill creates a log with the given number of entries, and then runs statements on that log.
 func (c *sqlClient) fill(ctx context.Context, log string, entries int, statements ...string) error {
 	if _, err := c.copyIn(ctx, log, copyText(entries)); err != nil {
 		return err
@@ -55,8 +55,8 @@ func (c *sqlClient) fill(ctx context.Context, log string, entries int, statement
 	return err
 }
 
-// workerOf returns a worker that alternates between the statements take and finish. If finish has a parameter, it gets
-// the last column of take's rows as an array.
+// workerOf returns a worker that alternates between two statements: one takes a batch, and the other finishes it. If
+// the second statement has a parameter, it gets the last column of the batch's rows as an array.
 func (c *sqlClient) workerOf(ctx context.Context, take, finish string) (worker, error) {
 	l, err := c.connect(ctx)
 	if err == nil && finish == commitAndChain {
@@ -69,7 +69,8 @@ func (c *sqlClient) workerOf(ctx context.Context, take, finish string) (worker, 
 		return nil, err
 	}
 	finishing, err := l.pg.Prepare(ctx, "finish", finish, nil)
-	ctx = context.Background() // spares pgconn from watching a context; the link is closed when the old one ends
+	// This spares pgconn from watching a context. The link is still closed when the original context ends.
+	ctx = context.Background()
 	return func() (int, error) {
 		taken := l.pg.ExecPrepared(ctx, "take", nil, nil, []int16{pgproto3.BinaryFormat}).Read()
 		var receipts [][]byte

@@ -48,7 +48,8 @@ func loadsNamed(names []string) (list []load, err error) {
 		if l == nil {
 			return nil, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(loadNames, ", "))
 		}
-		if name != "table" || !slices.Contains(names, "statements") { // which includes it
+		// The load "statements" already includes the load "table".
+		if name != "table" || !slices.Contains(names, "statements") {
 			list = append(list, l...)
 		}
 	}
@@ -66,7 +67,7 @@ type noise struct{ source *rand.PCG }
 
 func newNoise() noise { return noise{rand.NewPCG(rand.Uint64(), rand.Uint64())} }
 
-// appendTo appends size random bytes to dst.
+// appendTo appends the given number of random bytes to dst.
 func (n noise) appendTo(dst []byte, size int) []byte {
 	end := len(dst) + size
 	for len(dst) < end {
@@ -93,8 +94,9 @@ func (a appends) run(ctx context.Context, t *turn) ([]figure, error) {
 	return used.rateFigures(a.Title, len(all)*list[0].entries), err
 }
 
-// warmUp is the load window, for a turn. A new WALLE node is slower until it has allocated its memory and grown its
-// journal, which depends on bytes and not on time. So a WALLE cluster gets a number of entries instead.
+// warmUp runs the load named "window" for one turn. A new WALLE node is slower until it has allocated its memory and
+// grown its journal, which depends on bytes and not on time. So a WALLE cluster is warmed up with a fixed number of
+// entries instead.
 type warmUp struct{}
 
 func (warmUp) run(ctx context.Context, t *turn) ([]figure, error) {
@@ -110,7 +112,7 @@ func (warmUp) run(ctx context.Context, t *turn) ([]figure, error) {
 	return nil, err
 }
 
-// A percentile is the time within which so many of a thousand requests finish.
+// A percentile is the time within which a given number out of a thousand requests finish.
 type percentile struct {
 	name     string
 	perMille int
@@ -130,10 +132,10 @@ func latencyFigures(title string, all []time.Duration, percentiles ...percentile
 	return figures
 }
 
-// bulk is one COPY, and then the first scan of its rows.
+// bulk is a load that runs one COPY, and then the first scan of the copied rows.
 type bulk struct{}
 
-// A copier is a system that can run bulk. Its methods return how long the statement took.
+// A copier is a system that can run the load bulk. Its methods return how long the statement took.
 type copier interface {
 	copyIn(ctx context.Context, log string, text []byte) (time.Duration, error)
 	scan(ctx context.Context, log string, rows int) (time.Duration, error)

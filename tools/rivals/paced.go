@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// paced is the load one at a fixed rate. At full speed, a faster system makes more appends, and so meets a disk's or a
-// machine's limits sooner; and however long a stall lasts, it delays only one append.
+// paced is like the load named "one", but appends at a fixed rate. Measuring at full speed has two flaws. A faster
+// system makes more appends, and so reaches the limits of a disk or a machine sooner. And a stall delays only one
+// append, however long it lasts.
 type paced struct{}
 
 func (paced) run(ctx context.Context, t *turn) ([]figure, error) {
@@ -17,8 +18,8 @@ func (paced) run(ctx context.Context, t *turn) ([]figure, error) {
 	return latencyFigures(fmt.Sprintf("%d appends a second", t.rate), latencies, p50, p99), err
 }
 
-// random is many independent clients: each session appends at the times of a Poisson process. A server that waits for
-// such sessions, to make its batches larger, only delays the others.
+// random is a load of many independent clients: each session appends at the times of a Poisson process. A server that
+// waits for such sessions, to make its batches larger, only delays the others.
 type random struct{}
 
 const randomSessions = 100
@@ -42,8 +43,8 @@ func (t *turn) runOpenLoop(ctx context.Context, sessions int, interval func() ti
 	return latencies, err
 }
 
-// runPaced sends the requests that are due until end, one at a time. A latency includes how long the request would have
-// waited for the earlier ones if the client's timers were exact.
+// runPaced sends the requests that are due until the given time, one at a time. A latency includes how long the
+// request would have waited for the earlier ones if the client's timers were exact.
 func (s *session) runPaced(interval func() time.Duration, end time.Time) (latencies []time.Duration, err error) {
 	var latency time.Duration
 	for due := time.Now(); ; {

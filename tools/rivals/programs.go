@@ -18,16 +18,16 @@ import (
 // program is a task that users give to a command or a package. Each system does it with its own usual tools.
 type program struct {
 	title             string
-	before            []string // statements
-	filled            bool     // the table then gets its rows
+	before            []string // statements that run before the task
+	filled            bool     // the table is filled with rows after those statements
 	input             func(rows int) []byte
 	piped             bool     // the input comes through a pipe, instead of the file {file}
 	walle, postgresql []string // command lines
 	done              string   // a condition that holds afterwards; "" if the task only prints
 }
 
-// A shell is a system that has programs. Its line returns the command line of one, with {dsn} and the names of tools
-// filled in.
+// A shell is a system that has programs. Its method line returns the command line of a program, with {dsn} and the
+// names of tools filled in.
 type shell interface {
 	line(p program, o *options) []string
 	connect(ctx context.Context) (sqlLink, error)
@@ -105,7 +105,8 @@ func commands() []load {
 
 const catalogTables = 200
 
-// catalogs are tasks of PostgreSQL's tools that grow with the number of tables, which all turns share.
+// catalogs returns tasks for PostgreSQL's tools whose cost grows with the number of tables. All turns share those
+// tables.
 func catalogs() []load {
 	var tables []string
 	for i := range catalogTables {

@@ -14,15 +14,15 @@ import (
 // that its indexes do not cover yet.
 type shortRead struct {
 	script
-	busy      bool // the table takes new rows meanwhile; otherwise it has taken its last ones before the turn
-	elsewhere bool // the readers use another server than the writers
+	busy      bool // the table gets new rows during the turn; otherwise it gets its last rows before the turn
+	elsewhere bool // the readers use a different server from the writers
 }
 
 const (
-	loadedRows  = 50_000 // that the table gets at once
+	loadedRows  = 50_000 // the number of rows that the table is loaded with at once
 	busyRate    = 500    // inserts a second
 	busyWriters = 4      // enough to keep that rate when the readers slow each insert
-	lateRows    = 20     // that a quiet table gets after a pause
+	lateRows    = 20     // the number of rows that a quiet table gets after a pause
 )
 
 func shortReads() (quiet, busy []load) {
@@ -35,7 +35,7 @@ func shortReads() (quiet, busy []load) {
 
 // A cluster is a database that shows the newest rows on each of its servers.
 type cluster interface {
-	// secondServer returns the database on another server than the one that application uses.
+	// secondServer returns the database on a different server from the one that the method application uses.
 	secondServer() system
 }
 
@@ -88,7 +88,8 @@ func insertPaced(writer *session, end time.Time) error {
 	return err
 }
 
-// growRowByRow inserts single rows for a second, and a few more once the indexes have had time for those.
+// growRowByRow inserts single rows for a second. It then gives the indexes time to cover those rows, and inserts a few
+// more.
 func growRowByRow(ctx context.Context, writers []*session) error {
 	var inserts errgroup.Group
 	for _, w := range writers {

@@ -32,7 +32,8 @@ func (l link) line() (string, error) {
 	return strings.TrimSuffix(text, "\r\n"), err
 }
 
-// body reads size bytes and the end of their line. They are valid until the next read.
+// body reads the given number of bytes, and the line ending that follows them. The bytes are valid until the next
+// read.
 func (l link) body(size int) ([]byte, error) {
 	data, err := l.take(size + len("\r\n"))
 	if err != nil {
@@ -41,7 +42,7 @@ func (l link) body(size int) ([]byte, error) {
 	return data[:size], nil
 }
 
-// take reads size bytes, which are valid until the next read.
+// take reads the given number of bytes, which are valid until the next read.
 func (l link) take(size int) ([]byte, error) {
 	data, err := l.in.Peek(size)
 	if err == nil {
@@ -62,7 +63,7 @@ type session struct {
 	call func(entry []byte) error // if set, appends through the system's driver instead
 }
 
-// runCalls is run for a session with a driver.
+// runCalls is like the method run, for a session that uses a driver.
 func (s *session) runCalls(end time.Time) (latencies []time.Duration, err error) {
 	var entry []byte
 	for data := newNoise(); err == nil && (len(latencies) == 0 || time.Now().Before(end)); {
@@ -74,9 +75,9 @@ func (s *session) runCalls(end time.Time) (latencies []time.Duration, err error)
 	return latencies, err
 }
 
-// run sends requests until end, but at least one. When all are acknowledged, it returns the latency of each. One
-// goroutine both writes and reads. That cannot deadlock, because the acknowledgements of all requests in flight fit
-// into a socket's buffer.
+// run sends requests until the given time, and always at least one. When all requests are acknowledged, it returns the
+// latency of each. One goroutine both writes and reads. That cannot deadlock, because the acknowledgements of all
+// requests in flight fit into a socket's buffer.
 func (s *session) run(end time.Time) (latencies []time.Duration, err error) {
 	if s.call != nil {
 		return s.runCalls(end)

@@ -20,7 +20,7 @@ type sqlClient struct {
 	url    string
 	create []string // statements after which a session can append to the log {log}
 	shared bool     // all sessions append to one log
-	schema schema   // of the application
+	schema schema   // the schema of the application
 }
 
 // sqlLink is a connection that pgconn sets up. Most loads then use its link directly.

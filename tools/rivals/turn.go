@@ -83,7 +83,8 @@ func (u usage) rateFigures(title string, count int) []figure {
 	return figures
 }
 
-// inSlices runs the slices of the turn. In each slice, it calls work concurrently for the clients 0 to clients-1.
+// inSlices runs the slices of the turn. In each slice, it calls the function work concurrently for the clients 0 to
+// clients-1.
 func (t *turn) inSlices(ctx context.Context, clients int, work func(client int, end time.Time) error) (u usage, err error) {
 	processorTime := func() time.Duration { return 0 }
 	if m, ok := t.system.(meter); ok {
@@ -109,7 +110,8 @@ func (t *turn) inSlices(ctx context.Context, clients int, work func(client int, 
 	return u, nil
 }
 
-// runSessions calls run for all sessions in each slice, and returns the latencies of all their requests.
+// runSessions calls the given function for all sessions in each slice, and returns the latencies of all their
+// requests.
 func (t *turn) runSessions(
 	ctx context.Context, list []*session, run func(s *session, end time.Time) ([]time.Duration, error),
 ) ([]time.Duration, usage, error) {
@@ -123,7 +125,7 @@ func (t *turn) runSessions(
 }
 
 // awaitIdle waits until the machine uses less than a quarter of a processor, so that the background work of one system
-// does not slow the next one down. On systems other than Linux it waits for all of limit.
+// does not slow the next one down. On systems other than Linux it always waits for the whole time limit.
 func awaitIdle(ctx context.Context, limit time.Duration) {
 	const period = 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, limit)

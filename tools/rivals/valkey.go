@@ -49,8 +49,8 @@ func (v *valkey) empty(ctx context.Context) error {
 	return awaitSynced(l)
 }
 
-// valkeyWindowSessions is how many sessions share a window. WAITAOF blocks its session, so a single one would wait for
-// each sync in turn.
+// valkeyWindowSessions is how many sessions share a window. WAITAOF blocks its session, so a single session would wait
+// for each sync in turn.
 const valkeyWindowSessions = 16
 
 func (v *valkey) open(ctx context.Context, log string, load appends) ([]*session, error) {
@@ -58,7 +58,8 @@ func (v *valkey) open(ctx context.Context, log string, load appends) ([]*session
 	if load.inFlight > 1 {
 		count, entries = valkeyWindowSessions, load.inFlight/valkeyWindowSessions
 	}
-	if count == 1 { // without other traffic, a replica reports its syncs only once a second
+	// Skip a load with one session. Without other traffic, a replica reports its syncs only once a second.
+	if count == 1 {
 		return nil, nil
 	}
 	if err := v.empty(ctx); err != nil {
@@ -77,8 +78,8 @@ func (v *valkey) open(ctx context.Context, log string, load appends) ([]*session
 	})
 }
 
-// awaitSynced reads replies up to that of a WAITAOF, which is the only one with integers: how many primaries and how many
-// replicas have synced.
+// awaitSynced reads replies up to and including the reply to a WAITAOF. That is the only reply with integers, which
+// say how many primaries and how many replicas have synced.
 func awaitSynced(l link) error {
 	for integers := 0; integers < 2; {
 		line, err := l.line()

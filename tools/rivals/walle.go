@@ -13,8 +13,8 @@ import (
 type walle struct {
 	sqlClient
 	program string
-	prefix  string // of the nodes' names, which must differ between clusters
-	old     bool   // it may lack workers
+	prefix  string // the prefix of the nodes' names, which must differ between clusters
+	old     bool   // the program is an older release, which may not support workers
 	nodes   []*rig.Node
 }
 
@@ -42,7 +42,7 @@ func (w *walle) secondServer() system {
 // processorTime needs Linux, and is 0 elsewhere.
 func (w *walle) processorTime() (total time.Duration) {
 	for _, n := range w.nodes {
-		process, _ := procfs.NewProc(n.PID()) // Stat fails then too
+		process, _ := procfs.NewProc(n.PID()) // if NewProc fails, Stat fails too
 		if stat, err := process.Stat(); err == nil {
 			total += time.Duration(stat.CPUTime() * float64(time.Second))
 		}

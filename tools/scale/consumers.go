@@ -62,8 +62,8 @@ func (c *consumerSteps) each(what string, n int, format string) {
 	c.run(what, n, func(i int) string { return fmt.Sprintf(format, i) })
 }
 
-// run executes n statements, spread over the sessions by their numbers. It reports their cost under the title what,
-// unless that is empty.
+// run executes n statements, spread over the sessions by their numbers. It reports their cost under the given title,
+// unless the title is empty.
 func (c *consumerSteps) run(what string, n int, statement func(int) string) {
 	if c.err != nil {
 		return

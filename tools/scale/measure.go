@@ -24,7 +24,7 @@ type measurement struct {
 const (
 	sessions = 16   // how many sessions create and drop at the same time
 	batch    = 100  // how many statements they send in one Query message
-	large    = 1500 // statements of the large Query message
+	large    = 1500 // the number of statements in the large Query message
 )
 
 func (m *measurement) create(ctx context.Context) error {
@@ -51,7 +51,7 @@ func (m *measurement) drop(ctx context.Context) error {
 	return m.all(ctx, "DROP STREAM", "DROP STREAM s%06d")
 }
 
-// all runs a statement once for each stream, spread over several sessions, and reports the rate.
+// measurement.all runs a statement once for each stream, spread over several sessions, and reports the rate.
 func (m *measurement) all(ctx context.Context, what, statement string) error {
 	before, began := usageOf(m.cluster), time.Now()
 	group, ctx := errgroup.WithContext(ctx)
@@ -93,7 +93,8 @@ func (m *measurement) memory(context.Context) error {
 	return nil
 }
 
-// one runs a statement many times, and returns its median time. After each run it runs undo, which is not timed.
+// measurement.one runs a statement many times, and returns its median time. After each run it executes the statement
+// undo, which is not timed.
 func (m *measurement) one(ctx context.Context, statement, undo string) (time.Duration, error) {
 	conn, err := connect(ctx, m.cluster.Nodes[1])
 	if err != nil {
@@ -157,7 +158,7 @@ func (m *measurement) statements(ctx context.Context) error {
 	return nil
 }
 
-// restart measures how long a node needs after a crash, and then all of them.
+// restart measures how long one node takes to restart after a crash, and then how long all nodes take.
 func (m *measurement) restart(ctx context.Context) error {
 	last := m.cluster.Nodes[m.nodes-1]
 	last.Kill()()

@@ -14,7 +14,7 @@ import (
 type usage struct {
 	processor     time.Duration
 	memory        int64 // bytes resident now
-	disk, written int64 // bytes written to the disk, and to files and sockets
+	disk, written int64 // disk counts the bytes written to the disk, and written counts those written to files and sockets
 }
 
 const tick = 10 * time.Millisecond // the unit of /proc/PID/stat

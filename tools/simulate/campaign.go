@@ -44,11 +44,11 @@ type outcome struct {
 	failures []failures  // by checker
 }
 
-// failures counts the seeds that one checker has failed.
+// failures counts the seeds in which one checker has found a failure.
 type failures struct {
 	checker sim.Checker
 	count   int
-	seeds   []uint64 // the lowest of them
+	seeds   []uint64 // the lowest of those seeds
 }
 
 // seedsMax is how many failing seeds are listed for each checker.

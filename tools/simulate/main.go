@@ -136,7 +136,7 @@ func report(o *outcome) {
 // last events.
 func explain(options sim.Options, seed uint64, last int, shrink bool) error {
 	options.Seed = seed
-	if shrink && options.Storage == nil { // with real stores, its thousands of runs would take an hour
+	if shrink && options.Storage == nil { // with real stores, the thousands of runs that shrinking needs would take an hour
 		options = sim.Shrink(options)
 	}
 	options.Last = last

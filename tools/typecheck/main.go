@@ -48,7 +48,8 @@ func run(args []string) error {
 		if err := packages.Decode(&p); err != nil {
 			return err
 		}
-		if p.ImportPath != "unsafe" && !strings.HasSuffix(p.ImportPath, ".test") { // a generated main package
+		// A package whose path ends in .test is a generated main package.
+		if p.ImportPath != "unsafe" && !strings.HasSuffix(p.ImportPath, ".test") {
 			c.check(p)
 		}
 	}

@@ -31,7 +31,7 @@ type comparison struct {
 	mu       sync.Mutex
 	leaders  map[string][]nodeEvent // by stream: each arrival of its leader on a node
 	troubles map[string][]nodeEvent // by cause
-	ignored  string                 // a node whose plain loop's trouble excuses nothing
+	ignored  string                 // the trouble of this node's plain loop is no excuse
 }
 
 type nodeEvent struct {
@@ -130,10 +130,10 @@ func (l *plainLoop) claim(ctx context.Context) (err error) {
 
 // renew keeps renewing the lease, and records each lapse and each close call. The node's other leaders renew at
 // different moments, up to a tenth of the lease earlier. A renewal that is queued behind an append waits for another
-// twentieth. So a lapse is recorded that much before the loop's own lease runs out.
+// twentieth. So the loop records a lapse early, by the sum of these two margins, before its own lease runs out.
 func (l *plainLoop) renew(ctx context.Context) {
 	defer rig.HangUp(l.conn)
-	r, timers := l.run, make(map[time.Duration]*time.Timer) // by how early they fire
+	r, timers := l.run, make(map[time.Duration]*time.Timer) // keyed by how early each timer fires
 	for cause, early := range map[string]time.Duration{plainLapse: r.Lease/10 + r.Lease/20, closeCall: r.Lease/10 + r.Lease/4} {
 		timers[early] = time.AfterFunc(r.Lease*3/4-early, func() {
 			r.Say("%s: %s", l.stream, cause)

@@ -15,7 +15,7 @@ const (
 	// minPromisedLease is the shortest lease for which the promises are checked. With a shorter lease, a busy machine
 	// alone causes delays of more than a twentieth of it.
 	minPromisedLease = 5 * time.Second
-	// aftermath is for how many leases a fault may have an effect after its end.
+	// aftermath is the number of leases for which a fault may still have an effect after it has ended.
 	aftermath = 2
 )
 
@@ -89,8 +89,8 @@ func (r *Run) CommandStopped(stream, what string) {
 
 func isBadDay(f Fault) bool { return strings.HasPrefix(f.Name, "bad-") }
 
-// LeaderFailed reports that a promise about leaders was broken, between since (a time of Run.Now) and the present. The
-// failure is counted under its excuse. If it has no excuse, it is a violation.
+// LeaderFailed reports that a promise about leaders was broken, between the given time (a value of Run.Now) and the
+// present. The failure is counted under its excuse. If it has no excuse, it is a violation.
 func (r *Run) LeaderFailed(stream string, since time.Duration, what string) {
 	faults := r.struck.since(since - aftermath*r.Lease)
 	switch cause := excuse(faults); {

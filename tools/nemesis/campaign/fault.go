@@ -35,11 +35,11 @@ const (
 // A Strike is a fault in effect.
 type Strike struct {
 	What string
-	Hits []*rig.Server // the affected servers; the recovery of each Progress that they lead is timed
-	Heal func() error  // ends the fault, even after it returned an error; nil if the fault is already over
+	Hits []*rig.Server // the affected servers; the run times the recovery of each Progress that one of them leads
+	Heal func() error  // ends the fault, even if the fault returned an error; nil if the fault is already over
 }
 
-// Surely returns a function for Strike.Heal that calls steps, and cannot fail.
+// Surely returns a function for Strike.Heal that calls the given functions, and cannot fail.
 func Surely(steps ...func()) func() error {
 	return func() error {
 		for _, step := range steps {
@@ -102,7 +102,7 @@ func (r *Run) clusterFaults() []Fault {
 	return faults
 }
 
-// chooseFaults keeps the faults that the configuration names, in its order.
+// chooseFaults keeps only the faults that the configuration names, in the order in which it names them.
 func (r *Run) chooseFaults() error {
 	possible := append(r.clusterFaults(), r.faults...)
 	r.faults = nil

@@ -32,7 +32,7 @@ func damage(s *Scene) (Strike, error) {
 		return err
 	})
 	up()
-	_ = s.Operator.on(n, verified(Pick(s, s.streams).Name)) // it may be down, or not a member
+	_ = s.Operator.on(n, verified(Pick(s, s.streams).Name)) // the node may be down, or may not be a member of the stream
 	return Strike{
 		What: fmt.Sprintf("bits flip on %s while it %s, in %v", n.Name, how, files), Hits: Servers(n),
 		Heal: func() error { return s.repair(n, refusals) },
@@ -43,7 +43,7 @@ func damage(s *Scene) (Strike, error) {
 var errBeyondRepair = errors.New("the node has lost the state of a replica")
 
 // repair follows docs/operations/damage.md. It waits until the node has repaired its entries, or replaces the node if
-// it has lost more than entries. refusals is the value of n.Refusals before the damage.
+// it has lost more than entries. The parameter refusals is the value of n.Refusals before the damage.
 func (s *Scene) repair(n *rig.Node, refusals int64) error {
 	var lost error
 	err := s.Operator.Insist("verify "+n.Name, func() error {
@@ -123,7 +123,7 @@ func flipBits(data string, r *rand.Rand) (names []string, err error) {
 			at, err := flipBit(path, r)
 			if err == nil {
 				names = append(names, fmt.Sprintf("%s at %d", filepath.Base(path), at))
-			} else if !errors.Is(err, os.ErrNotExist) { // the node has deleted it meanwhile
+			} else if !errors.Is(err, os.ErrNotExist) { // a missing file is no error, because the node may have deleted it meanwhile
 				return names, err
 			}
 		}
@@ -150,7 +150,7 @@ func flipBit(path string, r *rand.Rand) (int64, error) {
 		return 0, err
 	}
 	if info.Size() == 0 {
-		return 0, os.ErrNotExist // it is being created
+		return 0, os.ErrNotExist // the file is still being created
 	}
 	b, at := make([]byte, 1), r.Int64N(info.Size())
 	if _, err := f.ReadAt(b, at); err != nil {

@@ -11,8 +11,8 @@ import (
 // forever is longer than any run.
 const forever = 24 * time.Hour
 
-// OnDisks injects a fault into the disks of several nodes, by calling hurt for each. If hurt returns a function,
-// calling that function ends the fault on the node.
+// OnDisks injects a fault into the disks of several nodes, by calling the function hurt for each node. If that call
+// returns a function, calling the returned function ends the fault on the node.
 func OnDisks(nodes []*rig.Node, what string, hurt func(*rig.Node) (func(), error)) (_ Strike, err error) {
 	var heals []func()
 	for _, n := range nodes {

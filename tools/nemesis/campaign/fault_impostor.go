@@ -35,13 +35,13 @@ func rollBack(s *Scene) (Strike, error) {
 	return s.impersonate(s.snapshot.of, s.snapshot.disk, "starts from an old snapshot, "+s.snapshot.how)
 }
 
-// impersonate starts a node with the data of another disk, or with none if that is nil. The fault
+// impersonate starts a node with the data of another disk, or with an empty disk if the argument is nil. The fault
 // ends with the replacement of the node.
 func (s *Scene) impersonate(n *rig.Node, from *rig.Disk, what string) (Strike, error) {
 	n.Outcast.Store(true)
 	up := n.Kill()
 	if err := s.Operator.Insist("restore "+n.Name, func() error { return n.Disk.Restore(from) }); err != nil {
-		return Strike{}, err // the disk may be full for a while
+		return Strike{}, err // Insist has already retried, because the disk may be full for a while
 	}
 	unwatch := s.watchImpostor(n, n.Name+", which "+what+",")
 	up()
@@ -135,7 +135,7 @@ func takeSnapshot(s *Scene) error {
 	return s.Operator.awaitRemembered(n)
 }
 
-// rememberAfter is more than a node takes to store what it has seen of another one.
+// rememberAfter is longer than a node takes to store what it has seen of another node.
 const rememberAfter = 3 * time.Second
 
 // awaitRemembered waits until every node has had an answer from n, and has had time to store what it saw. Checking
@@ -149,7 +149,7 @@ func (o *Operator) awaitRemembered(n *rig.Node) error {
 	if !backoff.Sleep(o.Context, rememberAfter) {
 		return o.Context.Err()
 	}
-	return o.Everywhere(what, heard) // a node that was killed meanwhile may have forgotten it
+	return o.Everywhere(what, heard) // ask again, because a node that was killed meanwhile may have forgotten what it saw
 }
 
 // advance makes a node acknowledge an entry. The workloads may never cause that, because the node may have no

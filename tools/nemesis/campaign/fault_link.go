@@ -53,7 +53,7 @@ func (g group) linkFaults(lane Lane) []Fault {
 	}
 }
 
-// Isolate cuts a server off from the nodes, and from more servers. It needs the site's Network.
+// Isolate cuts a server off from the nodes, and from any further servers that are given. It needs the site's Network.
 func (s *Scene) Isolate(victim *rig.Server, more ...*rig.Server) Strike {
 	return On(victim, "is cut off", s.drop(network.Between(hosts(victim), append(s.peers(), hosts(more...)...))))
 }

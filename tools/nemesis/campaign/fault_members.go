@@ -85,7 +85,7 @@ func decommission(s *Scene) (Strike, error) {
 		if err := s.awaitDrained(n.Name); err != nil {
 			return err
 		}
-		n.Outcast.Store(true) // it ends when it learns that it is dropped
+		n.Outcast.Store(true) // the node exits when it learns that it was dropped
 		if err := s.Operator.drop(n, ""); err != nil {
 			return err
 		}
@@ -93,7 +93,7 @@ func decommission(s *Scene) (Strike, error) {
 	})
 }
 
-// drain begins to drain a node. When the fault ends, it calls then with that node.
+// drain begins to drain a node. When the fault ends, drain calls the given function with that node.
 func (s *Scene) drain(then func(*rig.Node) error) (Strike, error) {
 	n := s.someNode()
 	sql := "ALTER NODE " + n.Name + " DRAIN"
@@ -119,7 +119,8 @@ func wipe(s *Scene) (Strike, error) {
 	}, n.Disk.Restore(nil)
 }
 
-// replace follows "Replace a dead node" in docs/operations/nodes.md. The node stays down until replace calls up.
+// replace follows "Replace a dead node" in docs/operations/nodes.md. The node stays down until replace calls the given
+// function.
 func (s *Scene) replace(n *rig.Node, up func()) error {
 	safe := func(ctx context.Context, conn *pgx.Conn) error {
 		lines, err := rig.Texts(ctx, conn, "EXPLAIN DROP NODE "+n.Name+" FORCE")
@@ -134,8 +135,8 @@ func (s *Scene) replace(n *rig.Node, up func()) error {
 	return s.rejoin(n, up)
 }
 
-// rejoin starts a new node with the name and addresses of a dropped one. The machine stays down until rejoin calls up.
-// rejoin returns when the documented check says that all copies are complete.
+// rejoin starts a new node with the name and addresses of a dropped one. The machine stays down until rejoin calls the
+// given function. rejoin returns when the documented check says that all copies are complete.
 func (s *Scene) rejoin(n *rig.Node, up func()) error {
 	began := time.Now()
 	if err := n.Disk.Restore(nil); err != nil {
@@ -157,7 +158,8 @@ func (s *Scene) rejoin(n *rig.Node, up func()) error {
 	return nil
 }
 
-// leaveBehind fills a stream while a node is away. The other members get a --repair-rate at which it needs hours to catch up.
+// leaveBehind fills a stream while a node is away. The other members get a --repair-rate at which that node needs
+// hours to catch up.
 func leaveBehind(s *Scene) (Strike, error) {
 	const fill = "INSERT INTO behind (data) SELECT repeat('x', 1000)::bytea FROM generate_series(1, 15000)"
 	members := shuffled(s, s.Cluster.Members())[:3]
@@ -174,7 +176,7 @@ func leaveBehind(s *Scene) (Strike, error) {
 	return st, s.Operator.Anywhere("append without "+n.Name, rig.Exec("CLAIM STREAM behind FORCE", fill, "RELEASE STREAM behind"))
 }
 
-// reconfigure restarts nodes in turn, with the cluster's flags and these.
+// reconfigure restarts nodes in turn, with the given flags in addition to the cluster's flags.
 func (s *Scene) reconfigure(nodes []*rig.Node, flags ...string) error {
 	for _, n := range nodes {
 		up, err := n.Stop()

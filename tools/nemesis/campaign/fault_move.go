@@ -8,7 +8,8 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// meet prepares a move of nodes. It waits until each node knows all addresses, so that it can find a node that stays.
+// meet prepares a move of nodes. It waits until each node knows all addresses, so that a moved node can find a node
+// that has not moved.
 func meet(s *Scene) error { return s.Operator.awaitMet() }
 
 func moveOne(s *Scene) (Strike, error) { return s.move(s.someNode()) }
@@ -44,8 +45,8 @@ func (s *Scene) move(nodes ...*rig.Node) (_ Strike, err error) {
 	}}, err
 }
 
-// newPlaces chooses a place in the network of peers for each node that moves. There are few, so a
-// node often gets the address that another one had, as pods do.
+// newPlaces chooses a place in the network of peers for each node that moves. There are few places, so a node often
+// gets the address that another one had, as pods do.
 func (s *Scene) newPlaces(numbers []int) []int {
 	now := s.Site.Network.Places()
 	var free []int

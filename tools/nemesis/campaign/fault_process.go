@@ -29,7 +29,7 @@ func (r *Run) nodeGroup() group {
 	}
 }
 
-// fault returns a Fault that cannot fail. It calls strike with a victim chosen from the group.
+// fault returns a Fault that cannot fail. The Fault calls the function strike with a victim chosen from the group.
 func (g group) fault(name string, lane Lane, strike func(s *Scene, victim *rig.Server) Strike) Fault {
 	return Fault{Name: g.prefix + name, Lane: lane, Strike: func(s *Scene) (Strike, error) {
 		return strike(s, s.Victim(g.servers())), nil
@@ -46,7 +46,7 @@ func (g group) processFaults(lane Lane) []Fault {
 	}
 }
 
-// On returns a strike on one server.
+// On returns a Strike that affects one server.
 func On(victim *rig.Server, what string, heal func()) Strike {
 	return Strike{victim.Name + " " + what, []*rig.Server{victim}, Surely(heal)}
 }
@@ -60,7 +60,7 @@ func (s *Scene) kill(servers ...*rig.Server) Strike {
 		ups = append(ups, server.Down(syscall.SIGKILL))
 	}
 	for _, server := range servers {
-		_ = server.AwaitEnd() // the site reports a failure before the signal
+		_ = server.AwaitEnd() // the site itself reports any failure that preceded the signal
 	}
 	if !slices.ContainsFunc(s.Cluster.Members(), func(n *rig.Node) bool { return !slices.Contains(servers, n.Server) }) {
 		s.noteRestart()
@@ -68,7 +68,7 @@ func (s *Scene) kill(servers ...*rig.Server) Strike {
 	return Strike{fmt.Sprint("kill -9 ", servers), servers, Surely(func() { s.startInTurn(ups) })}
 }
 
-// noteRestart tells the records of streams that no node is running at this moment.
+// noteRestart records, in the history of each stream, that no node is running at this moment.
 func (r *Report) noteRestart() {
 	r.mu.Lock()
 	records := r.records

@@ -15,7 +15,7 @@ func (r *Run) recoverable() []Stream {
 	return slices.DeleteFunc(slices.Clone(r.streams), func(s Stream) bool { return !s.Recoverable })
 }
 
-// NotInStorms is the Strike that a fault returns when it does nothing, because it must not overlap with other faults.
+// NotInStorms is the Strike that a fault returns if it is skipped because it must not overlap with other faults.
 var NotInStorms = Strike{What: "is left out beside other faults"}
 
 // recoverStreams moves streams to two nodes, freezes one of the two, and recovers the streams from the other. With two

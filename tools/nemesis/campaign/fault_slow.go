@@ -31,7 +31,7 @@ func (r *Run) slowFaults() (faults []Fault) {
 	return faults
 }
 
-// onAllNodes calls hurt for each node, again and again, until the strike is healed.
+// onAllNodes calls the function hurt for each node, again and again, until the strike is healed.
 func (s *Scene) onAllNodes(what string, hurt func(context.Context, *Scene, *rig.Node)) Strike {
 	ctx, cancel := context.WithCancel(s.Operator.Context)
 	var hurting sync.WaitGroup

@@ -26,7 +26,8 @@ func (r *Run) Operator(ctx context.Context) *Operator { return &Operator{ctx, r}
 // up on a statement in a paused node, that statement could take effect after later ones.
 const answerPatience = time.Minute
 
-// Insist repeats try until it succeeds. It gives up after the run's Patience, at rig.ErrWrong, or at a bug.
+// Insist calls the function try until it succeeds. It gives up after the run's Patience, or if the error is
+// rig.ErrWrong or indicates a bug.
 func (o *Operator) Insist(what string, try func() error) error {
 	said := time.Now()
 	return rig.Retry(o.Context, o.run.Patience, func(context.Context) error {
@@ -44,7 +45,7 @@ func (o *Operator) Insist(what string, try func() error) error {
 	})
 }
 
-// on does steps once, on one node.
+// Operator.on runs the steps once, on one node.
 func (o *Operator) on(n *rig.Node, steps ...rig.Step) error {
 	ctx, cancel := context.WithTimeout(o.Context, answerPatience)
 	defer cancel()
@@ -81,7 +82,7 @@ func (o *Operator) Everywhere(what string, steps ...rig.Step) error {
 // Execute repeats a statement until it succeeds on some node.
 func (o *Operator) Execute(sql string) error { return o.Anywhere("execute", rig.Exec(sql)) }
 
-// drop drops a node as soon as the steps in before succeed and the cluster allows it. It is no error if the node is
+// drop drops a node as soon as the given steps succeed and the cluster allows it. It is no error if the node is
 // already gone, since an earlier try may have succeeded without an answer.
 func (o *Operator) drop(n *rig.Node, how string, before ...rig.Step) error {
 	return o.Anywhere("drop "+n.Name, rig.Steps(append(before, rig.Exec("DROP NODE "+n.Name+how))...).Ignoring("42704"))
@@ -90,7 +91,7 @@ func (o *Operator) drop(n *rig.Node, how string, before ...rig.Step) error {
 // lagUnderLoad is the documented "few entries" by which a replica may be behind during appends.
 const lagUnderLoad = 50
 
-// copiesComplete is the documented check that another disk may be lost.
+// copiesComplete is the manual's check that all copies are complete, so that the loss of another disk would be safe.
 func copiesComplete(lag int) rig.Step {
 	return rig.NoRows(
 		"SELECT format('%s moves from %s to %s: %s, missing %s. %s', stream, old_members, members, state, missing, detail) FROM walle.changes",

@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// RecoveryLimit is how long after a fault clients must succeed again, by default.
+// RecoveryLimit is the default time within which clients must succeed again after a fault.
 const RecoveryLimit = time.Minute
 
 // Progress follows something that has to work again after each fault, such as the appends to a stream.

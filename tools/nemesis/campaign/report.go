@@ -23,7 +23,7 @@ type Report struct {
 	counts   map[string]int
 	times    map[string][]time.Duration
 	records  []Record
-	failures []string // the violations that are in no record
+	failures []string // the violations that belong to no workload's record
 }
 
 // NewReport starts the clock of a run.
@@ -80,7 +80,7 @@ func (r *Report) check(err error) {
 	}
 }
 
-// Violations returns those found so far.
+// Violations returns the violations found so far.
 func (r *Report) Violations() []string {
 	r.mu.Lock()
 	found, records := slices.Clone(r.failures), r.records

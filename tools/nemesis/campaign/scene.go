@@ -43,7 +43,7 @@ func (s *Scene) UpTo(most time.Duration) time.Duration {
 // Wait waits for d, or until the run is stopped.
 func (s *Scene) Wait(d time.Duration) { backoff.Sleep(s.Operator.Context, d) }
 
-// Leader returns a server in among that is the Leader of some Progress, or a random one if there is none.
+// Leader returns one of the given servers that is the Leader of some Progress, or a random one if none of them is.
 func (s *Scene) Leader(among []*rig.Server) *rig.Server {
 	other := Pick(s, among)
 	for _, p := range shuffled(s, s.tracked) {
@@ -54,7 +54,7 @@ func (s *Scene) Leader(among []*rig.Server) *rig.Server {
 	return other
 }
 
-// Victim returns a random server in among, with a preference for leaders.
+// Victim returns one of the given servers at random, with a preference for leaders.
 func (s *Scene) Victim(among []*rig.Server) *rig.Server {
 	return Pick(s, []*rig.Server{s.Leader(among), Pick(s, among)})
 }

@@ -20,7 +20,8 @@ const (
 	stormTime    = 20 * time.Second
 )
 
-// Listed strikes with each fault once, alone, for the whole FaultTime, and in the order of Config.Faults.
+// Listed injects each fault once, in the order of Config.Faults. Each fault runs alone, and lasts for the whole
+// FaultTime.
 func Listed(ctx context.Context, s *Scene) error {
 	s.Alone = true
 	for _, f := range s.faults {
@@ -45,7 +46,7 @@ func Mixed(ctx context.Context, s *Scene) error {
 	return nil
 }
 
-// Storms always has several faults at once, for the Duration.
+// Storms keeps several faults in effect at once, for Config.Duration.
 func Storms(ctx context.Context, s *Scene) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Duration)
 	defer cancel()
@@ -83,8 +84,8 @@ func (s *Scene) storm(ctx context.Context) {
 	s.calm(ctx)
 }
 
-// meanwhile injects one fault after another in the background, until stop is called. It leaves out the operator's
-// faults, because the operator is busy with the schedule's own procedure.
+// Scene.meanwhile injects one fault after another in the background, until stop is called. It leaves out the
+// operator's faults, because the operator is busy with the schedule's own procedure.
 func (s *Scene) meanwhile(ctx context.Context) (stop func()) {
 	faults := slices.DeleteFunc(slices.Clone(s.faults), func(f Fault) bool { return f.Lane == Operations })
 	ctx, cancel := context.WithCancel(ctx)
@@ -103,7 +104,7 @@ func (s *Scene) meanwhile(ctx context.Context) (stop func()) {
 
 func (s *Scene) someTime() time.Duration { return s.FaultTime/10 + s.UpTo(s.FaultTime*9/10) }
 
-// alone injects a fault, and waits until the clients have recovered from it.
+// Scene.alone injects a fault, and waits until the clients have recovered from it.
 func (s *Scene) alone(ctx context.Context, f Fault, lasts time.Duration) {
 	s.inject(ctx, s.prepared(ctx, f), f.Name, lasts)
 	s.calm(ctx)
@@ -144,7 +145,7 @@ func (s *Scene) inject(ctx context.Context, f Fault, label string, lasts time.Du
 	}))
 }
 
-// during calls observe while a fault is in effect.
+// Scene.during injects a fault, and calls the function observe while the fault is in effect.
 func (s *Scene) during(f Fault, observe func(Strike) error) error {
 	defer s.struck.begin(f, s.Now)()
 	st, err := f.Strike(s)

@@ -25,7 +25,7 @@ type diagnosis struct {
 
 const degraded, down = 3, 4
 
-// diagnoses are by the names of faults.
+// diagnoses maps the name of a fault to its diagnosis.
 var diagnoses = map[string]diagnosis{
 	"kill":               {"WalleNodeDown", "Node NODE is down", degraded, nil},
 	"pause":              {"WalleNodeHung", "Node NODE hangs", degraded, nil},
@@ -48,8 +48,8 @@ const (
 )
 
 // Drill returns a schedule that tests the alerts. It injects each fault that has a diagnosis, one at a time. The fault
-// lasts until both "walle status" and a real Prometheus with the rules in file have identified it. The schedule's
-// planted fault is a rule with the wrong name.
+// lasts until both "walle status" and a real Prometheus with the rules in the given file have identified it. The
+// schedule's planted fault is a rule with the wrong name.
 func Drill(file string) Schedule {
 	return func(ctx context.Context, s *Scene) error {
 		rules, err := os.ReadFile(file)
@@ -123,7 +123,7 @@ func (d diagnosis) checkStatus(ctx context.Context, r *Run, victims []*rig.Serve
 		want = strings.ReplaceAll(want, "NODE", victims[0].Name)
 	}
 	r.Say("the alerts are right; walle status exits with %d after %v:\n%s", code, took.Round(time.Millisecond), said)
-	if took > 2*time.Second { // the machine may be busy, so it gets another try
+	if took > 2*time.Second { // the machine may be busy, so try again
 		return errors.New("walle status must answer within two seconds")
 	}
 	if code != d.exit || !strings.Contains(strings.Join(strings.Fields(said), " "), want) {

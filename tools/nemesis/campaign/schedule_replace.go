@@ -65,13 +65,13 @@ func (r *rotation) joinAndDrain(old *rig.Node) error {
 	}
 	for _, action := range actions {
 		if action == "CANCEL" {
-			r.Wait(r.UpTo(3 * time.Second)) // the next step fails if the run has ended
+			r.Wait(r.UpTo(3 * time.Second)) // if the run ends during the wait, the next step fails
 		}
 		if err := r.Operator.Execute("ALTER NODE " + old.Name + " " + action); err != nil {
 			return err
 		}
 	}
-	old.Outcast.Store(true) // it ends when it learns that it is dropped
+	old.Outcast.Store(true) // the node exits when it learns that it was dropped
 	if err := r.Operator.drop(old, ""); err != nil {
 		return err
 	}

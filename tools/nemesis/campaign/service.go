@@ -14,7 +14,7 @@ import (
 // A Service is a set of processes that a workload runs, each on its own host. It is a violation if one of them exits
 // by itself.
 type Service struct {
-	Name      string // also names its lane; its servers are NAME1 and so on, and its faults NAME-kill and so on
+	Name      string // also the name of its lane. Its servers are named like NAME1, and its faults like NAME-kill
 	Instances int
 	Command   func(*rig.Server) *exec.Cmd // is called for each start, and must not call the server's methods
 
@@ -62,7 +62,7 @@ func (r *Run) StartService(v *Service) error {
 	return nil
 }
 
-// Fault returns a fault in the service's lane, with the service's name before its own.
+// Fault returns a fault in the service's lane. The fault's name is prefixed with the service's name.
 func (v *Service) Fault(name string, strike func(*Scene) (Strike, error)) Fault {
 	return Fault{Name: v.Name + "-" + name, Lane: Lane(v.Name), Strike: strike}
 }
@@ -77,7 +77,7 @@ func (v *Service) Wipe(s *Scene, servers ...*rig.Server) (st Strike, err error) 
 	return st, err
 }
 
-// Freeze stops some of a server's processes until thaw.
+// Freeze stops some of a server's processes until thaw is called.
 func Freeze(f pgrig.Family) (thaw func()) {
 	f.Signal(syscall.SIGSTOP)
 	return func() { f.Signal(syscall.SIGCONT) }

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// NoSpace is the symptom of a run that has broken the promise of DemandSpace.
+// NoSpace is the text of the violation that a run reports if the guarantee of DemandSpace is broken.
 const NoSpace = "refused for lack of space, although no fault has filled a disk"
 
 // DemandSpace makes it a violation if any client is refused for lack of space, unless a fault has filled a disk. The

@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// A Workload is a set of clients with their checks. Several share a run, so each uses names of its own.
+// A Workload is a set of clients with their checks. Several workloads share a run, so each must use its own names.
 type Workload interface {
 	// Prepare creates what the clients need, before any fault. Only Prepare may add streams, services and faults.
 	Prepare(ctx context.Context, r *Run) error
@@ -91,7 +91,8 @@ func (r *Run) Rand(name string) *rand.Rand {
 	return rand.New(rand.NewPCG(r.Seed, history.Digest([]byte(name))))
 }
 
-// Rest pauses a client for a random time that averages paces times Config.Pace. It returns false if ctx has ended.
+// Rest pauses a client for a random time. The average pause is Config.Pace multiplied by the given number. It returns
+// false if ctx has ended.
 func (r *Run) Rest(ctx context.Context, paces int) bool {
 	return backoff.Sleep(ctx, rand.N(2*time.Duration(paces)*r.Pace)) && ctx.Err() == nil
 }

@@ -18,7 +18,7 @@ func (s *Stream) Check(tail int64) {
 	}
 	if n := int64(len(s.chain)); n < tail {
 		s.complainLocked("no client has seen entry %d, although the log ends at %d", n+1, tail)
-		return // the entries after it can't be checked
+		return // the later entries cannot be checked
 	}
 	s.checkTerms()
 	where := s.checkUnique()
@@ -145,7 +145,7 @@ func (s *Stream) checkReaders() {
 // its lease.
 func (s *Stream) checkLeases() {
 	leases := slices.SortedFunc(slices.Values(s.leases), func(a, b Lease) int { return cmp.Compare(a.Term, b.Term) })
-	var last Lease // of the leases with smaller terms, the one that ends last
+	var last Lease // among the leases with smaller terms, the one that ends last
 	for i, l := range leases {
 		if i > 0 && leases[i-1].Term == l.Term {
 			s.complainLocked("%s and %s have both claimed it at term %d", leases[i-1].Who, l.Who, l.Term)
@@ -221,8 +221,8 @@ func (s *Stream) operations(where map[uint64]int64) []operation {
 	return ops
 }
 
-// before orders operations like the log: the append of an entry comes before operations that
-// see it.
+// The function before orders operations as the log does: the append of an entry precedes the operations that see the
+// entry.
 func before(a, b operation) int {
 	return cmp.Or(cmp.Compare(a.tail, b.tail), cmp.Compare(a.rank(), b.rank()))
 }
@@ -240,7 +240,7 @@ func (o operation) rank() int {
 func (s *Stream) checkOrder(ops []operation) {
 	byCall := slices.SortedFunc(slices.Values(ops), func(a, b operation) int { return cmp.Compare(a.Call, b.Call) })
 	byReturn := slices.SortedFunc(slices.Values(ops), func(a, b operation) int { return cmp.Compare(a.Return, b.Return) })
-	over := operation{tail: -1} // of the operations that have ended, the last one in log order
+	over := operation{tail: -1} // among the operations that have ended, the last one in log order
 	claim := operation{term: math.MinInt64}
 	next := 0
 	for _, op := range byCall {

@@ -23,7 +23,7 @@ type Database struct {
 	Transfers int64   // the transactions of pgbench
 }
 
-// Saw records rows.
+// Saw records that the rows with these ids were acknowledged or seen.
 func (c *Commits) Saw(ids ...int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -2,7 +2,7 @@ package history
 
 import "slices"
 
-// complaints are the violations in a record, each once.
+// complaints lists the violations in a record, without duplicates.
 type complaints []string
 
 func (c *complaints) add(text string) {

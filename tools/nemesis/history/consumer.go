@@ -11,10 +11,10 @@ import (
 
 // A Turn is one claim of a consumer, and the acknowledgements that were sent with it.
 type Turn struct {
-	Span // of the CLAIM
+	Span // the time of the CLAIM
 	Who  string
 	Term int64
-	Next int64 // its next_entry_id
+	Next int64 // the next_entry_id that the CLAIM returned
 	Acks []Ack
 }
 
@@ -70,7 +70,7 @@ func (c *Consumer) Check() {
 // checkTurnOrder finds claims and acknowledgements that succeeded although they began after a claim
 // with a greater term had ended.
 func (c *Consumer) checkTurnOrder() {
-	later := Turn{Span: Span{Return: Forever}} // of the claims with greater terms, the one that ended first
+	later := Turn{Span: Span{Return: Forever}} // among the claims with greater terms, the one that ended first
 	for _, t := range slices.Backward(c.turns) {
 		if t.Call > later.Return {
 			c.complainLocked("%s claimed term %d%s, after %s had term %d", t.Who, t.Term, at(t.Call), later.Who, later.Term)

@@ -12,8 +12,7 @@ import (
 // time, that is reported.
 const modelPatience = time.Minute
 
-// windowSize is how many operations porcupine gets at once. Its work grows with the square of
-// that.
+// windowSize is how many operations porcupine gets at once. Its work grows with the square of that number.
 const windowSize = 1000
 
 // state is the model's state of a stream.
@@ -86,7 +85,8 @@ func (s *Stream) checkWindow(start state, ops []operation) {
 	}
 }
 
-// linearize returns what is wrong with the operations, as the end of a sentence about them.
+// linearize returns an error if the operations are not linearizable. The error's text is the end of a sentence whose
+// subject is the operations.
 func linearize(model porcupine.Model, ops []porcupine.Operation) error {
 	switch porcupine.CheckOperationsTimeout(model, ops, modelPatience) {
 	case porcupine.Illegal:

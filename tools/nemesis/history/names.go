@@ -22,12 +22,14 @@ type Names struct {
 // A Call is one statement about the stream with a certain name.
 type Call struct {
 	Span
-	Who    string
-	Act    Act
-	Name   string
-	To     string // for a Rename
-	Claim  int    // for a Claim, and for each Append under it; see NewClaim
-	ID     int64  // the last entry that a Claim recovered, the first that a Trim keeps, or the first of an Append or Read
+	Who   string
+	Act   Act
+	Name  string
+	To    string // for a Rename
+	Claim int    // for a Claim, and for each Append under it; see NewClaim
+	// For a Claim, the last recovered entry; for a Trim, the first kept entry; for an Append or a Read, its first
+	// entry.
+	ID     int64
 	Data   []string
 	Answer Answer
 }
@@ -53,7 +55,7 @@ const (
 	Done     Answer = "done"
 	NoStream Answer = "no stream has the name"
 	Exists   Answer = "a stream has the name"
-	NoAnswer Answer = "no answer" // it may be done at any later time, or never
+	NoAnswer Answer = "no answer" // the statement may take effect at any later time, or never
 )
 
 // NewClaim returns a new claim number.
@@ -64,7 +66,8 @@ func (n *Names) NewClaim() int {
 	return n.claims
 }
 
-// Full reports whether the record has this many calls, or this many without an answer.
+// Full reports whether the record has reached the given number of calls, or the given number of calls without an
+// answer.
 func (n *Names) Full(calls, unanswered int) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -5,13 +5,16 @@ import (
 	"fmt"
 )
 
-// ErrUncommitted means that a relay has relied on a transaction that did not happen: a client's, or its own.
+// ErrUncommitted means that a relay has relied on a transaction that was not committed. That may be a client's
+// transaction, or the relay's own.
 var ErrUncommitted = errors.New("the stream has a row whose insertion or removal PostgreSQL has not committed")
 
 // An OutboxRow is a numbered row of an outbox.
 type OutboxRow struct {
-	N       int64
-	Follows int64 // a row whose commit had returned before this one was inserted, or an earlier one of its transaction
+	N int64
+	// A row that must precede this one: either its commit had returned before this row was inserted, or it is an
+	// earlier row of the same transaction.
+	Follows int64
 }
 
 // CheckRelayed returns an error unless a stream has each committed row once, unchanged and in order, and no other.

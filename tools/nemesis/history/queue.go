@@ -10,13 +10,13 @@ import (
 
 // A Delivery is one row of a RECEIVE, and what its worker did with it.
 type Delivery struct {
-	Span     // of the RECEIVE
+	Span     // the time of the RECEIVE
 	Who      string
 	Entry    int64
 	Attempt  int
-	Renewed  time.Duration // when the last RENEW that counted was sent
+	Renewed  time.Duration // when the last successful RENEW was sent
 	Returned bool          // a RETRY was sent
-	Ack      *Ack          // nil if none was sent; NotApplied if its receipt did not count
+	Ack      *Ack          // nil if no ACK was sent; the outcome is NotApplied if the receipt was rejected
 }
 
 func (d Delivery) surelyDone() bool { return d.Ack != nil && d.Ack.Outcome == Applied }
@@ -38,7 +38,8 @@ type Remains struct {
 	Parked []int64
 }
 
-// Delivered records a delivery with which its worker has finished, and compares it with the entry's others.
+// Delivered records a delivery with which its worker has finished, and compares it with the other deliveries of the
+// same entry.
 func (q *Queue) Delivered(d Delivery) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -66,7 +67,8 @@ func (q *Queue) checkRepeatLocked(old, d Delivery) {
 	}
 }
 
-// Check demands that each entry is done, parked, or behind a parked one of its key, and that none has overtaken another.
+// Check demands that each entry is done, is parked, or waits behind a parked entry with the same key. It also demands
+// that no entry has overtaken another.
 func (q *Queue) Check(r Remains) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -46,7 +46,7 @@ func (h *Registers) Add(op Access) {
 	}
 }
 
-// RecentKey returns the key of one of the last acknowledged writes. There must be one.
+// RecentKey returns the key of one of the last acknowledged writes. At least one write must have been acknowledged.
 func (h *Registers) RecentKey() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -54,7 +54,7 @@ func (h *Registers) RecentKey() string {
 	return h.acknowledged[n-1-rand.N(min(n, 5))].Key
 }
 
-// Keys returns the keys that may have a value. It leaves out the many that only had a refused write.
+// Keys returns the keys that may have a value. It leaves out the many keys that only had a refused write.
 func (h *Registers) Keys() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -105,8 +105,8 @@ func (op Access) String() string {
 	return fmt.Sprintf("%s %s=%q on host %d at %s", verb, op.Key, op.Value, op.Host, op.Call.Format("15:04:05.000"))
 }
 
-// Check returns an error unless the history of each key is linearizable. It writes a diagram of the first history that
-// is not into dir.
+// Check returns an error unless the history of each key is linearizable. If a history is not linearizable, Check
+// writes a diagram of the first such history into dir.
 func (h *Registers) Check(dir string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -48,8 +48,8 @@ func (r *Retention) Acknowledging(id int64) {
 	r.released = max(r.released, id)
 }
 
-// Begins records that a replica began with entry first, at some time before now. It returns how many more entries are
-// known to be trimmed.
+// Begins records that a replica's log began with the given entry, at some time before now. It returns how many more
+// entries are now known to be trimmed.
 func (r *Retention) Begins(first int64, now time.Duration) (trimmed int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

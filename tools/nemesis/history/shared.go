@@ -13,7 +13,7 @@ type Row struct {
 	Version int64
 }
 
-// A Lookup is a key's current version, as a linearizable read or a refused append has told it.
+// A Lookup is a key's current version, as reported by a linearizable read or by a refused append.
 type Lookup struct {
 	Span
 	Who string
@@ -94,7 +94,7 @@ func (s *Stream) checkCounting() {
 	}
 }
 
-// checkRows finds entries with another key or version than their client gave, or was told.
+// checkRows finds entries whose key or version differs from what their client supplied, or was told.
 func (s *Stream) checkRows(where map[uint64]int64) {
 	for _, a := range s.attempts {
 		id, there := where[a.Digests[0]]

@@ -41,10 +41,10 @@ type Outcome int
 
 const (
 	Applied    Outcome = iota // it was appended at First, with Term
-	NotApplied                // not by this attempt
+	NotApplied                // this attempt has not appended the group
 	Unknown
-	Present // it is at First, appended by an earlier attempt
-	Absent  // not appended by any attempt so far
+	Present // an earlier attempt has appended the group at First
+	Absent  // no attempt has appended the group so far
 )
 
 // An Attempt is one try to append a group. The same payloads may be tried again.
@@ -56,7 +56,7 @@ type Attempt struct {
 	First   int64 // the id that its first entry has or would have; 0 if a shared stream did not say
 	Term    int64
 
-	// For a shared stream:
+	// The following fields are only for a shared stream.
 	Session  int64  // tells the sessions of all clients apart
 	Key      string // the key of all its rows
 	Expected int64  // the version that it gives its first row, or 0
@@ -69,7 +69,7 @@ type View struct {
 	Who    string
 	Tail   int64
 	Hash   uint64 // Chain of all entries up to Tail; a claim does not see it
-	Claim  int64  // for a claim: its term, and Tail is what it recovered; else 0
+	Claim  int64  // for a claim, its term (Tail is then the last entry that it recovered); otherwise 0
 	Recent bool   // it must show everything that was acknowledged before Call
 }
 

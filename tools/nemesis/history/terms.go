@@ -23,8 +23,7 @@ type Token struct {
 	Term   int64
 }
 
-// Told records a term from RENEW or walle.writers. Those of claims and appends are recorded by
-// View and Appended.
+// Told records a term from RENEW or walle.writers. The terms of claims and appends are recorded by View and Appended.
 func (s *Stream) Told(t Token) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,7 +14,7 @@ type world map[string]content
 // content is what the stream with a certain name holds.
 type content struct {
 	claim   int   // the last claim
-	claims  []int // all of them, sorted
+	claims  []int // all claims of the stream, sorted
 	trimmed int64 // entries before this one may have been dropped
 	entries []string
 }
@@ -33,7 +33,8 @@ func (c Call) parts() []part {
 	sees := func(f func(world) bool) []part { return []part{{call: c, sees: f}} }
 	does := func(f func(world) (world, bool)) []part { return []part{{call: c, does: f}} }
 	switch {
-	case c.Answer == NoStream && c.Act == Append: // the name may have passed on since the claimed stream was dropped
+	// Another stream may have got the name since the claimed stream was dropped.
+	case c.Answer == NoStream && c.Act == Append:
 		return sees(func(w world) bool { return !w.has(c.Name) || w.dropped(c.Claim) })
 	case c.Answer == NoStream:
 		return sees(func(w world) bool { return !w.has(c.Name) })
@@ -123,8 +124,8 @@ func (c Call) trim(w world) (world, bool) {
 	return w.with(c.Name, s), w.has(c.Name)
 }
 
-// read checks a read of all entries. It may still show some of the trimmed ones. It shows none
-// if there are none, or if all were trimmed.
+// read checks a read of all entries. The read may still show some trimmed entries. It is empty if the stream has no
+// entries, or if all were trimmed.
 func (c Call) read(w world) bool {
 	s := w[c.Name]
 	first := int(c.ID)

@@ -91,9 +91,9 @@ func (s *search) events(calls []Call) []event {
 	return events
 }
 
-// since returns the earliest time at which a call may be ordered. While a stream is being renamed or dropped, it
-// accepts appends under its old name until the statement returns, although other clients may see the change earlier.
-// Such an append is treated as if it had begun with that statement.
+// The function since returns the earliest time at which a call may be ordered. While a stream is being renamed or
+// dropped, it accepts appends under its old name until the statement returns, although other clients may see the
+// change earlier. Such an append is treated as if it had begun with that statement.
 func since(c Call, calls []Call) time.Duration {
 	from := c.Span.Call
 	for _, other := range calls {
@@ -104,9 +104,9 @@ func since(c Call, calls []Call) time.Duration {
 	return from
 }
 
-// wentWithStream reports whether an append may have been done although the answer was that
-// there is no such stream. That is possible if the stream was dropped before the answer. The
-// entry is lost with it, but other clients may have read it before.
+// wentWithStream reports whether an append may have been done although the answer was that there is no such stream.
+// That is possible if the stream was dropped before the answer. The entry is lost with the stream, but other clients
+// may have read the entry before the drop.
 func wentWithStream(c Call, calls []Call) bool {
 	return c.Act == Append && c.Answer == NoStream && slices.ContainsFunc(calls, func(other Call) bool {
 		return other.Act == Drop && other.Answer != NoStream && other.Span.Call < c.Return && other.Return > c.Span.Call
@@ -141,7 +141,8 @@ func (s *search) returned(part int) {
 	}
 	s.possible = nil
 	for _, p := range found {
-		s.each(p, p.open, func(later possibility) { delete(found, later.key()) }) // this world can still follow from p
+		// Drop the possibilities that can still follow from p, since p covers them.
+		s.each(p, p.open, func(later possibility) { delete(found, later.key()) })
 	}
 	s.possible = slices.Collect(maps.Values(found))
 }
@@ -187,7 +188,7 @@ func (s *search) each(p possibility, some []int, f func(possibility)) {
 	}
 }
 
-func (p possibility) key() string { return fmt.Sprint(p) } // a printed map has its keys in order
+func (p possibility) key() string { return fmt.Sprint(p) } // fmt prints the keys of a map in order
 
 // tell describes some of the worlds.
 func tell(worlds []possibility) string {

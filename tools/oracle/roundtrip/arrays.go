@@ -43,7 +43,7 @@ func vector(elements []value) array {
 	return array{[]pgtype.ArrayDimension{{Length: int32(len(elements)), LowerBound: 1}}, elements}
 }
 
-// parseArray reads an array of the generator.
+// parseArray parses the text of an array that the generator has written.
 func parseArray(text value) array {
 	parsed := scan[pgtype.Array[pgtype.Text]](pgtype.TextArrayOID, text)
 	return array{parsed.Dims, mapped(parsed.Elements, func(e pgtype.Text) value {

@@ -18,8 +18,9 @@ type wayIn struct {
 	gives   columnChoice                  // which columns its rows have
 	carries func(*columnType) bool        // the types that it supports; nil means all
 	takes   func(*columnType, value) bool // the values that it supports; nil means all
-	casts   bool                          // it applies the cuts of casts.go
-	// reads says that its query reads a relation, which is not allowed after RETURNING has shown appended_at.
+	casts   bool                          // the way applies the narrowing casts of casts.go
+	// The field reads is true if the way's query reads a relation. That is not allowed after RETURNING has shown
+	// appended_at.
 	reads bool
 	first bool // it needs an empty relation
 	limits
@@ -34,7 +35,7 @@ const (
 	noColumn
 )
 
-// A batch holds rows in the form in which a way in has to supply them.
+// A batch holds rows in the form in which a wayIn has to supply them.
 type batch struct {
 	columns []*column
 	rows    [][]value
@@ -52,7 +53,7 @@ func (b batch) chunks() (parts []batch) {
 	return parts
 }
 
-// with adds a column that the model has filled, such as entry_id.
+// batch.with returns the batch plus a column whose values the model has computed, such as entry_id.
 func (b batch) with(c *column) batch {
 	b.columns, b.rows = append(slices.Clip(b.columns), c), slices.Clone(b.rows)
 	for i, row := range b.rows {
@@ -74,7 +75,8 @@ func (r *relation) plainColumns() []*column {
 	return filtered(r.columns, func(c *column) bool { return c != r.counterColumn })
 }
 
-// chooseColumns returns the columns of each batch that a way appends. With all set, it leaves out as few as it can.
+// chooseColumns returns the columns of each batch that a way appends. If the last argument is true, it leaves out as
+// few columns as possible.
 func (r *relation) chooseColumns(d dice, way *wayIn, all bool) [][]*column {
 	columns := shuffled(d, filtered(r.plainColumns(), func(c *column) bool { return way.carries == nil || way.carries(c.typ) }))
 	required := filtered(columns, (*column).isRequired)
@@ -126,7 +128,7 @@ func (r *relation) drawCell(d dice, way *wayIn, c *column, rowBytes int) (v cell
 			v = lengthened(d, c.typ, n, rowBytes)
 		case way.casts && r.cutOf(c) != nil:
 			v = r.cutOf(c).cell(d, n)
-		case c == r.keyColumn, n%3 == 0: // so no column has only nulls in three rows
+		case c == r.keyColumn, n%3 == 0: // every third row gets a value, so that no column has three nulls in a row
 			v = c.typ.distinctCell(d, n)
 		default:
 			v = c.typ.anyCell(d, n)

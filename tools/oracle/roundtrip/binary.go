@@ -15,7 +15,7 @@ import (
 
 var be = binary.BigEndian
 
-// binary returns a value of the generator in PostgreSQL's binary format.
+// binary converts a generated value to PostgreSQL's binary format.
 func (t *columnType) binary(v value) value {
 	if v == nil {
 		return nil
@@ -55,7 +55,8 @@ func (t *columnType) binary(v value) value {
 	case "inet":
 		return recode[netip.Prefix](t.oid, v)
 	case "cidr":
-		return slices.Replace(recode[netip.Prefix](t.oid, v), 2, 3, 1) // pgx does not set this flag
+		// Set the flag that marks a cidr, which pgx does not set.
+		return slices.Replace(recode[netip.Prefix](t.oid, v), 2, 3, 1)
 	case "pg_lsn":
 		high, low, _ := strings.Cut(string(v), "/")
 		return be.AppendUint64(nil, must(strconv.ParseUint(high, 16, 32))<<32|must(strconv.ParseUint(low, 16, 32)))
@@ -121,7 +122,7 @@ func appendFields(to []byte, fields []value) []byte {
 	return to
 }
 
-// typeMaps exist because a pgtype.Map is not safe for concurrent use.
+// typeMaps is a pool, because a pgtype.Map is not safe for concurrent use.
 var typeMaps = sync.Pool{New: func() any { return pgtype.NewMap() }}
 
 func scan[T any](oid uint32, text value) (v T) {

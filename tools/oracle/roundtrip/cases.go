@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// A Case is one relation, with the ways by which its rows come in and go out. Its seed decides the columns and values.
+// A Case is one relation, together with the methods by which its rows are written and read. Its seed decides the
+// columns and values.
 type Case struct {
 	Number   int
 	seed     uint64
@@ -38,7 +39,7 @@ func (c Case) String() string {
 func (c Case) shape() shape {
 	s := shape{allTypes: c.allTypes}
 	for _, step := range c.steps {
-		lacksTypes := step.way.carries != nil // such a way can always fill the ballast column
+		lacksTypes := step.way.carries != nil // a way that supports only some types can always fill the ballast column
 		s.optional = s.optional || lacksTypes || step.way.gives == oneColumn || step.way.gives == noColumn
 		s.ballast = s.ballast || lacksTypes || step.size.rowBytes > 0
 		s.rows += step.size.rows
@@ -46,11 +47,11 @@ func (c Case) shape() shape {
 	return s
 }
 
-// limits says which cases can use a way in or a way out.
+// limits says which cases can use a wayIn or a wayOut.
 type limits struct {
 	postgres, packages bool // the way needs PostgreSQL, or the client packages
 	most               int  // the greatest size.cost that it supports; 0 is any
-	rarity             int  // for a slow way: random cases use it that many times less often
+	rarity             int  // for a slow way, the factor by which random cases use it less often
 }
 
 func (l limits) allow(cfg Config, cost int) bool {
@@ -73,7 +74,7 @@ func (cfg Config) waysOut(k kind, cost int) []*wayOut {
 	return filtered(waysOut, func(w *wayOut) bool { return w.allow(cfg, cost) && (w.fits == nil || w.fits(k)) })
 }
 
-// Random returns the case of a campaign that has this number.
+// Random returns the case with the given number in the campaign of a seed.
 func (cfg Config) Random(seed uint64, number int) Case {
 	d := dice{rand.New(rand.NewPCG(seed, uint64(number)))}
 	c, cost := Case{Number: number, seed: d.Uint64(), kind: pick(d, kinds...)}, 0

@@ -9,8 +9,8 @@ import (
 type cut struct {
 	to   string
 	draw generator // generates values of that type
-	// given and stored are appended to a generated text, to form the input and the value that the column must then
-	// have.
+	// The suffixes given and stored are appended to a generated text, to form the input and the value that the column
+	// must then have.
 	given, stored string
 }
 
@@ -59,7 +59,7 @@ var narrowerTypes = map[string]string{
 	"timestamp": "date", "timestamptz": "date", "float8": "float4", "numeric": "float8",
 }
 
-// insertTwice uses the parameters of one row in WHERE too, as narrower types.
+// insertTwice inserts one row, and uses each of its parameters a second time in WHERE, cast to a narrower type.
 func insertTwice(t *trip, b batch) []statement {
 	items, conditions := make([]string, len(b.columns)), []string{"true"}
 	for i, c := range b.columns {

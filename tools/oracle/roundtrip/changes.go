@@ -61,7 +61,8 @@ func widenColumn(_ dice, r *relation, c *column) string {
 	}
 	if c.byDefault != nil && c.unrounded != nil {
 		c.byDefault, c.unrounded = c.unrounded, nil
-		if c.typ.widen != nil { // the digit takes the place of the first zero
+		// Widening pads with zeros, and the extra digit of the unrounded default replaces one of them.
+		if c.typ.widen != nil {
 			c.byDefault = value(strings.TrimSuffix(c.typ.widen(string(c.byDefault)), "0"))
 		}
 	} else if c.byDefault != nil && c.typ.widen != nil {

@@ -6,10 +6,10 @@ import (
 	"strconv"
 )
 
-// unmodelled are the columns that a way out may add, and whose values the generator cannot know.
+// unmodelled are the columns that a wayOut may add, and whose values the generator cannot know.
 var unmodelled = []string{"term", "appended_at", "attempt", "receipt", "next_position", "at_end", "page_info"}
 
-// rowsFrom returns the indexes of the rows from first on.
+// rowsFrom returns the indexes of the rows, beginning at the given index.
 func (r *relation) rowsFrom(first int) (rows []int) {
 	for i := first; i < r.rows; i++ {
 		rows = append(rows, i)

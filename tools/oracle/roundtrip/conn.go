@@ -26,7 +26,7 @@ type statement struct {
 // A result is the combined output of some statements.
 type result struct {
 	names  []string
-	binary []bool // of each column; nil if all are text
+	binary []bool // whether each column is in binary format; nil if all are text
 	rows   [][]value
 	copied []byte // the output of COPY TO
 }
@@ -35,8 +35,8 @@ type result struct {
 // COPY into a pipeline.
 type request struct {
 	bytes   []byte
-	answers int    // how many ReadyForQuery it gets
-	parsed  string // the unnamed statement
+	answers int    // how many ReadyForQuery messages the server answers with
+	parsed  string // the SQL of the current unnamed statement
 }
 
 func (r *request) add(m pgproto3.FrontendMessage) { r.bytes = must(m.Encode(r.bytes)) }
@@ -121,7 +121,7 @@ func (res *result) extend(more result) {
 	res.names, res.binary, res.rows = more.names, more.binary, append(res.rows, more.rows...)
 }
 
-// values returns those of a column, or nil if there is no such column.
+// values returns the values of the named column, or nil if there is no such column.
 func (res *result) values(name string) []value {
 	i := slices.Index(res.names, name)
 	if i < 0 {

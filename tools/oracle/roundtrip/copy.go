@@ -49,7 +49,8 @@ func (f copyFormat) statements(t *trip, b batch) []statement {
 	return f.into(t.dice, t.name+" ("+listOf(b.columns)+")", b)
 }
 
-// into returns a COPY FROM for a batch. It splits the input into messages without regard to rows or characters.
+// copyFormat.into returns a COPY FROM for a batch. It splits the input into messages without regard to rows or
+// characters.
 func (f copyFormat) into(d dice, target string, b batch) []statement {
 	data := f.write(b)
 	length := pick(d, 7+len(data)/100, 8<<10, 100<<10)

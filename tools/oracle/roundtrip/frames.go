@@ -1,6 +1,6 @@
 package roundtrip
 
-// A frame is how the statements of a way in are sent.
+// A frame says how the statements of a wayIn are sent.
 type frame int
 
 const (
@@ -8,7 +8,7 @@ const (
 	inBlock                 // between BEGIN and COMMIT
 	inBatch                 // in one Query, or before one Sync
 	inPipeline              // each with its own Sync, without waiting
-	frames                  // their number
+	frames                  // the number of frames
 )
 
 func (f frame) String() string {
@@ -16,7 +16,7 @@ func (f frame) String() string {
 }
 
 // send sends statements in this frame, and returns the rows of RETURNING. For a transaction block, it also returns the
-// rows from index first on, as the block sees them before its commit.
+// rows from the given index on, as the block sees them before its commit.
 func (f frame) send(t *trip, list []statement, first int) (returned, seen result) {
 	switch f {
 	case alone:

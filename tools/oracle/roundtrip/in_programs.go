@@ -42,12 +42,14 @@ func loadArray(t *trip, b batch) {
 	load(t, "rows.json", []byte("["+strings.Join(b.objects(), ",\n")+"]\n"))
 }
 
-// fitsArray is false for a json value with spaces, which "walle load" would take for the file's indentation.
+// fitsArray reports whether a value can be loaded from a JSON array. A json value with spaces cannot, because "walle
+// load" would mistake the spaces for the file's indentation.
 func fitsArray(t *columnType, v value) bool {
 	return fitsJSON(t, v) && !(t.is("json") && bytes.Contains(v, []byte(" ")))
 }
 
-// fitsLog is false for a line that makes the command refuse its file as binary.
+// fitsLog reports whether a value can be a line of a log file. A line with a zero byte cannot, because the command
+// would refuse the file as binary.
 func fitsLog(t *columnType, v value) bool { return fitsLine(t, v) && !slices.Contains(lineOf(t, v), 0) }
 
 func loadLines(t *trip, b batch) { load(t, "rows.log", b.lines(), "--format", "lines") }
@@ -93,7 +95,7 @@ func appendRows(t *trip, b batch) {
 	defer c.Close()
 	claim, err := c.Campaign(t.ctx, t.name, client.Options{})
 	t.check(err)
-	defer claim.Resign(t.ctx) // if that fails, so does the next claim
+	defer claim.Resign(t.ctx) // if Resign fails, so does the next claim
 	for _, row := range b.rows {
 		if e := t.event(b, row); t.bytes {
 			_, err = claim.Append(t.ctx, e.Data)
@@ -120,8 +122,9 @@ func copyInPackage(t *trip, b batch, interpreter, program string) {
 func copyInPython(t *trip, b batch)     { copyInPackage(t, b, "./python3", "copy_rows.py") }
 func copyInTypeScript(t *trip, b batch) { copyInPackage(t, b, "node", "dist/copy_rows.js") }
 
-// fitsPackage is false for what lists and parsed JSON cannot hold: the bounds of an array, the spelling of a document, and
-// the difference between JSON's null and SQL's, or between JSON's lists and dimensions.
+// fitsPackage reports whether a client package can represent a value. The packages use lists for arrays, and parse
+// JSON. So they lose the bounds of an array and the spelling of a JSON document. They also cannot tell JSON's null
+// from SQL's, or a JSON list from a dimension of an array.
 func fitsPackage(t *columnType, v value) bool {
 	switch {
 	case v == nil:

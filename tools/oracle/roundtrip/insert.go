@@ -41,7 +41,7 @@ var insertWays = []*wayIn{
 
 type statementsFunc = func(*trip, batch) []statement
 
-// into returns the beginning of an INSERT, up to where its rows start.
+// trip.into returns the beginning of an INSERT, up to where its rows start.
 func (t *trip) into(columns []*column) string {
 	return fmt.Sprintf("INSERT INTO %s (%s)%s", t.name, listOf(columns), t.overriding(columns))
 }
@@ -103,8 +103,8 @@ func insertParams(format int16) statementsFunc {
 	}
 }
 
-// insertCasts returns a way to insert literals with casts. format gets two arguments: the beginning of the INSERT, and
-// its tuples.
+// insertCasts returns a way to insert literals with casts. The format string gets two arguments: the beginning of the
+// INSERT, and its tuples.
 func insertCasts(format string) statementsFunc {
 	return func(t *trip, b batch) []statement {
 		tuples := b.tuples(func(c *column, v value) string { return literal(v) + "::" + c.typ.sql })

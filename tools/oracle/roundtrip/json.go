@@ -40,7 +40,7 @@ func (b batch) objects() []string {
 	})
 }
 
-// separator matches the commas and colons of JSON, and passes over its strings.
+// separator matches the commas and colons of JSON, and skips JSON strings.
 var separator = regexp.MustCompile(`"(\\.|[^"\\])*"|[,:]`)
 
 // fromJSON decodes a value that a command has written as JSON. A value that it does not understand is returned
@@ -112,7 +112,8 @@ func member(members map[string]json.RawMessage, c *column) (v value, ok bool) {
 	}
 	raw, ok := members[c.name]
 	v = c.typ.fromJSON(raw)
-	if isOnly := len(members) == 4; isOnly && c.typ.is("bytea") && v != nil { // it is written as its bytes
+	// If a bytea is the only declared column, the command writes its raw bytes.
+	if isOnly := len(members) == 4; isOnly && c.typ.is("bytea") && v != nil {
 		v = fmt.Appendf(nil, `\x%x`, v)
 	}
 	return v, ok

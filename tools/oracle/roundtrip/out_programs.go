@@ -82,7 +82,8 @@ func sqlCommand(t *trip) {
 	t.expectBytes(t.run(t.walle("sql", "-c", sql), nil), stored(t.columns, t.rowsFrom(0)).csv())
 }
 
-// workCommand lets cat print each job, and interrupts the worker after the last.
+// workCommand runs "walle work" with cat as its handler, which prints each job. It interrupts the worker after the
+// last job.
 func workCommand(t *trip) {
 	columns, args := t.columns, []string{"--json", t.name, "--", "cat"}
 	if t.oneIn(2) {
@@ -107,7 +108,8 @@ func workCommand(t *trip) {
 	})
 }
 
-// expectInPostgres compares and drops the relation's copy, whose column arrival has the order of its rows.
+// expectInPostgres checks the relation's copy in PostgreSQL, and then drops that copy. The copy's column "arrival"
+// gives the order of its rows.
 func (t *trip) expectInPostgres(pg *session) {
 	t.expectAll(pg.query("SELECT %s FROM %s ORDER BY arrival", listOf(t.columns), t.name))
 	pg.exec("DROP TABLE %s", t.name)
@@ -144,7 +146,7 @@ func dump(t *trip) {
 	t.expectInPostgres(pg)
 }
 
-// restore backs the relation up, drops it and restores it. Later ways out therefore read the restored relation.
+// restore backs the relation up, drops it and restores it. Each later wayOut therefore reads the restored relation.
 func restore(t *trip) {
 	dir := t.newDir()
 	t.undisturbed(t.site.Program, "backup", "--dsn", t.reader.dsn, dir)
@@ -155,7 +157,7 @@ func restore(t *trip) {
 	scanAll(t)
 }
 
-// archive moves all entries off the nodes, so later ways read the archive too.
+// archive moves all entries from the nodes to the archive, so that each later wayOut reads the archive too.
 func archive(t *trip) {
 	t.define("ALTER STREAM %s SET (local_retention = '1ms')", t.name)
 	t.reader.await("SELECT bool_and(first > %d) FROM walle.replicas WHERE stream = '%s'", t.rows, t.name)

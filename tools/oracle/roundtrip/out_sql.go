@@ -49,8 +49,8 @@ func scanBackwards(t *trip) {
 	t.expect(res, columns, t.rowsFrom(0))
 }
 
-// selecting returns a way out that runs a query which buffers rows, in memory or in files. format gets two arguments:
-// the columns and the relation.
+// selecting returns a way out that runs a query which buffers rows, in memory or in files. The format string gets two
+// arguments: the columns and the relation.
 func selecting(format string) func(*trip) {
 	return func(t *trip) {
 		t.reader.exec("SET work_mem = '%s'", pick(t.dice, "64kB", "64MB"))
@@ -64,7 +64,8 @@ func throughWindow(t *trip) {
 	t.expect(res, t.columns, t.rowsFrom(1))
 }
 
-// gather reads pages until it has as many rows as the relation, or a page is empty. All must have the same format.
+// gather reads pages until it has as many rows as the relation, or a page is empty. All pages must have the same
+// format.
 func (t *trip) gather(page func(have int) result) (res result) {
 	for len(res.rows) < t.rows {
 		more := page(len(res.rows))
@@ -139,7 +140,7 @@ func readPages(t *trip) {
 	}))
 }
 
-// withConsumer calls use while there is a consumer with the relation's name.
+// withConsumer creates a consumer with the relation's name, and calls the given function while that consumer exists.
 func (t *trip) withConsumer(options string, use func()) {
 	t.define("CREATE CONSUMER %s ON %[1]s WITH (lease = '1min', %s)", t.name, options)
 	use()

@@ -34,9 +34,10 @@ type column struct {
 	notNull    bool
 	defaultSQL string // "" if it has none
 	byDefault  value
-	unrounded  value // the default as it was written, if that is a constant and differs from byDefault
+	unrounded  value // the default as it was written, if it is a constant that differs from the field byDefault
 	fixed      bool  // it cannot be dropped, or get another default
-	// patternFor is the column whose value in the same row is the only match for this column's pattern. It may be nil.
+	// patternFor is set if this column holds patterns. Each pattern matches only the value that the column patternFor
+	// has in the same row.
 	patternFor *column
 }
 

@@ -14,11 +14,11 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// Config says what the cases can use. The cases leave out the ways that need anything else.
+// Config says what the cases can use. The cases skip each wayIn or wayOut that needs anything else.
 type Config struct {
-	Program  string // walle
+	Program  string // the path of the program walle
 	Nodes    int
-	Postgres bool   // start one, for the outbox, subscriptions and pg_dump
+	Postgres bool   // start a PostgreSQL server, for the outbox, subscriptions and pg_dump
 	Packages string // the directory that ".ci/run packages" has filled, or ""
 }
 

@@ -27,7 +27,7 @@ var rowBoundaries = []boundary{
 	{"cmd/walle/outbox", "fetchRows", 1000},
 	{"query/relation", "batchValues", 1024},
 	{"cmd/walle/load", "fillRows", 2000},
-	{"pgfront/statement/insert", "maxRows", 4096}, // of a draw from a counter
+	{"pgfront/statement/insert", "maxRows", 4096}, // the most rows in one draw from a counter
 	{"pgfront/statement/copying", "copyChunkRows", 8192},
 	{"engine", "maxPageEntries", 8192},
 	{"cmd/walle/outbox", "maxBatchRows", 8192},

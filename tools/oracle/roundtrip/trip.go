@@ -27,12 +27,12 @@ type trip struct {
 	writer, reader *session // on any two nodes
 	claimed        bool     // writer has claimed the stream
 	returning      string   // the clause for the INSERTs of the current step, or ""
-	doing          string   // the current way
+	doing          string   // the name of the current wayIn or wayOut
 	log            []string
 
 	// These are cleaned up at the end.
 	conns   []*pgconn.PgConn
-	created []string // relations
+	created []string // the names of the relations that the trip has created
 	dirs    []string
 }
 
@@ -65,7 +65,7 @@ func (s *Site) Run(ctx context.Context, c Case) (failure *Failure) {
 	return nil
 }
 
-// failed is the panic that ends a trip.
+// failed is the value of the panic that ends a trip.
 type failed string
 
 func (t *trip) failf(format string, args ...any) { panic(failed(fmt.Sprintf(format, args...))) }
@@ -117,7 +117,7 @@ func (t *trip) travel(c Case) {
 	}
 }
 
-// take appends the rows of a step, and reads them back at once, so that a failure names the way in that caused it.
+// take appends the rows of a step, and reads them back at once, so that a failure names the wayIn that caused it.
 func (t *trip) take(s step, allColumns bool) {
 	t.setClaimed(t.isClaimed() && s.way.run == nil)
 	t.returning = ""

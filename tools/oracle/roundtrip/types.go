@@ -18,7 +18,7 @@ type columnType struct {
 	key   keyUse
 
 	wider string              // a type to which the column can be altered, or ""
-	widen func(string) string // how that change converts a value; may be nil
+	widen func(string) string // converts a value as the change to the wider type does; may be nil
 }
 
 type keyUse int
@@ -36,7 +36,7 @@ var (
 	numericEdges = []string{"0", "0.000", "NaN", "Infinity", "-Infinity", "10000", "0.00000001", "18446744073709551616"}
 )
 
-// scalarTypes lists every type that a column may have, but for arrays and the reg… types.
+// scalarTypes lists every type that a column may have, except for arrays and the reg… types.
 var scalarTypes = []*columnType{
 	{sql: "bool", oid: 16, draw: boolean, key: repeatedKey},
 	{sql: "int2", oid: 21, draw: smallint, edges: []string{"0", "-32768", "32767"}, key: repeatedKey, wider: "int4"},
@@ -107,13 +107,13 @@ func typeNamed(sql string) *columnType {
 	return allTypes[slices.IndexFunc(allTypes, func(t *columnType) bool { return t.sql == sql })]
 }
 
-// is reports whether the type is not an array, and has one of these names in pg_type.
+// columnType.is reports whether the type is not an array, and has one of these names in pg_type.
 func (t *columnType) is(bases ...string) bool { return t.elem == nil && slices.Contains(bases, t.base) }
 
 // anyType returns a random type, with a preference for scalarTypes.
 func anyType(d dice) *columnType { return pick(d, pick(d, scalarTypes, allTypes)...) }
 
-// A cell is the input that a way in supplies for a column, and the value that the column must then have.
+// A cell is the input that a wayIn supplies for a column, and the value that the column must then have.
 type cell struct{ given, stored value }
 
 func exactly(text string) cell { return cell{value(text), value(text)} }

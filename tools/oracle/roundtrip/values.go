@@ -43,7 +43,8 @@ func joined[T any](list []T, separator string, f func(T) string) string {
 	return strings.Join(mapped(list, f), separator)
 }
 
-// A generator returns a value for row n, from 1 to 999,999. No other row gets that value, if the type has enough of them.
+// A generator returns a value for row n, from 1 to 999,999. No other row gets that value, if the type has enough
+// values.
 type generator func(d dice, n int) string
 
 // digits returns random digits, of which the last is not zero.
@@ -58,7 +59,7 @@ func (d dice) digits(count int) string {
 	return string(text)
 }
 
-// fraction returns a point and so many digits, or nothing for 0.
+// fraction returns a decimal point followed by the given number of digits. It returns "" if that number is 0.
 func (d dice) fraction(places int) string { return strings.TrimSuffix("."+d.digits(places), ".") }
 
 // numbers returns a generator of numbers that consist of the row's number, more random digits, and a fraction.
@@ -129,7 +130,7 @@ func document(d dice, n int) string {
 
 func jsonpath(d dice, n int) string { return fmt.Sprintf(`$."k%d"[%d]`, n, d.IntN(100)) }
 
-// withExtraDigit adds a digit to a number or a time. The column rounds the result back to text.
+// withExtraDigit adds a digit to a number or a time. The column rounds the result back to the original value.
 func withExtraDigit(text string) string {
 	number := strings.TrimSuffix(text, "+00")
 	zone := text[len(number):]

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Network is a switch inside this process. Every node, and the clients, have a network
-// namespace with one TUN device, and forward moves the packets between them. So it needs
-// nothing from the kernel but /dev/net/tun, and a rule can do anything to a packet.
+// Network is a switch inside this process. Every node, and the clients, have a network namespace with one TUN device,
+// and forward moves the packets between them. So it needs nothing from the kernel except /dev/net/tun, and a rule can
+// do anything to a packet.
 type Network struct {
 	hosts    []host // host 0 is the clients
 	distance Distance
@@ -194,7 +194,7 @@ func (w *Network) forward(from int) {
 	for {
 		n, err := w.hosts[from].device.Read(buf)
 		if err != nil {
-			break // closed
+			break // the device was closed
 		}
 		to, ok := w.destination(buf[:n])
 		if !ok {
@@ -224,13 +224,13 @@ func (w *Network) forward(from int) {
 	}
 }
 
-// bottleneck is the queue of a router before a link with a rate.
+// bottleneck is the queue of a router in front of a link with a limited rate.
 type bottleneck struct{ empty time.Time }
 
 // maxQueueing is the longest that a packet may wait in a bottleneck. Further packets are dropped.
 const maxQueueing = 100 * time.Millisecond
 
-// enqueue returns how long a packet takes to pass, unless it is dropped.
+// enqueue returns how long a packet takes to pass the bottleneck, or reports that the packet is dropped.
 func (b *bottleneck) enqueue(now time.Time, bytes, rate int) (delay time.Duration, ok bool) {
 	delay = max(0, b.empty.Sub(now))
 	if delay > maxQueueing {
@@ -297,7 +297,7 @@ func (w *Network) destination(packet []byte) (host int, ok bool) {
 	return host, host >= 0 && host < len(w.hosts)
 }
 
-// fate returns the delay of each copy of a packet that arrives.
+// fate decides how many copies of a packet arrive, and returns the delay of each.
 func (w *Network) fate(from, to int) []time.Duration {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
@@ -339,7 +339,7 @@ func (w *Network) Dial(ctx context.Context, network, addr string) (conn net.Conn
 	return conn, err
 }
 
-// Within calls f in the namespace of a node, so that the processes that f starts are there.
+// Within calls f in the namespace of a node, so that the processes that f starts run in that namespace.
 func (w *Network) Within(node int, f func() error) error { return w.hosts[node].within(f) }
 
 // Close ends the network. The processes in it must be gone.

@@ -10,7 +10,7 @@ type Rule struct {
 	Link    Link
 	Loss    float64       // chance that a packet is lost
 	Double  float64       // chance that it arrives twice
-	Delay   time.Duration // maximum; each packet has its own delay, so packets overtake each other
+	Delay   time.Duration // the maximum delay; each packet gets its own delay, so packets overtake each other
 	Latency time.Duration // is added to the delay of every packet
 	Rate    int           // bytes a second that each link carries in each direction; 0 is no limit
 }

@@ -27,12 +27,12 @@ const Password = "only-for-tests"
 type Rig struct {
 	Dir   string
 	Bin   string // has PostgreSQL's programs
-	Walle string // a copy that this user can run
+	Walle string // the path of a copy of walle that this user can run
 	owner *syscall.Credential
 }
 
-// New makes dir or takes it over. Its parents must be open to all users. The rig uses the first PostgreSQL in PATH, or
-// else Debian's, if that has one of the valid versions.
+// New creates the directory dir, or takes over an existing one. All users must have access to its parent directories.
+// The rig uses the first PostgreSQL in PATH, or else Debian's, if that has one of the valid versions.
 func New(dir string, valid installed.Versions) (_ *Rig, err error) {
 	r := &Rig{Dir: dir}
 	if r.Bin, err = installed.Server(valid); err != nil {
@@ -51,7 +51,7 @@ func New(dir string, valid installed.Versions) (_ *Rig, err error) {
 	return r, errors.Join(os.MkdirAll(dir, 0o700), r.give(dir))
 }
 
-// Open is New for a rig that also runs walle postgres.
+// Open is like New, for a rig that also runs "walle postgres".
 func Open(dir, walle string) (*Rig, error) {
 	r, err := New(dir, installed.Supported())
 	if err != nil {
@@ -138,7 +138,7 @@ func FamilyOf(pid int) Family {
 	return family
 }
 
-// Server returns the members that are PostgreSQL's, beginning with the postmaster.
+// Server returns the processes of the family that belong to PostgreSQL, beginning with the postmaster.
 func (f Family) Server() (server Family) {
 	for _, pid := range f {
 		if name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); string(name) == "postgres\n" {

@@ -19,7 +19,7 @@ unix_socket_dir =
 ignore_startup_parameters = extra_float_digits,read_consistency,statement_timeout,idle_session_timeout,lock_timeout,heartbeat_interval
 `
 
-// Pooler writes a configuration of PgBouncer into dir, and returns the arguments with which it then listens at addr.
+// Pooler writes a configuration of PgBouncer into dir, and returns the arguments that make PgBouncer listen at addr.
 // Each database is a line such as "walle = host=127.0.0.1 port=7432 user=app".
 func Pooler(dir, addr string, databases ...string) (args []string, err error) {
 	if os.Geteuid() == 0 {

@@ -42,13 +42,13 @@ func (w *Archive) Prepare(ctx context.Context, r *campaign.Run) error {
 			}
 		}
 	}
-	if r.Plant(errIncomplete.Error()) { // the first entry is lost
+	if r.Plant(errIncomplete.Error()) { // the planted fault loses the first entry
 		return o.Execute("TRIM STREAM " + w.Stream + " TO 2")
 	}
 	return nil
 }
 
-// awaitEvicted waits until the archive has all entries, and no replica has any but the last.
+// awaitEvicted waits until the archive has all entries, and the replicas have at most the last entry.
 func (w *Archive) awaitEvicted(o *campaign.Operator) error {
 	tail := w.tail.Load()
 	return o.Anywhere("the entries are evicted",

@@ -31,7 +31,7 @@ type Cargo struct {
 // A crate is one stream of the cargo.
 type crate struct {
 	name  string
-	large int64 // how many of its first entries have largeEntry bytes
+	large int64 // how many of its first entries are large, with largeEntry bytes each
 	tail  int64 // the last entry that is known to be committed
 }
 
@@ -87,7 +87,7 @@ func (w *Cargo) Prepare(ctx context.Context, r *campaign.Run) error {
 	return nil
 }
 
-// overfill plants a fault: one stream grows until the run notices that it is refused.
+// overfill plants a fault: one stream grows until the run notices that its appends are refused.
 func (w *Cargo) overfill(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, w.run.Patience)
 	defer cancel()
@@ -162,7 +162,7 @@ func (w *Cargo) Judge(ctx context.Context) (err error) {
 func (c *crate) whole(ctx context.Context, conn *pgx.Conn) error {
 	var id int64
 	var data []byte
-	rows, _ := conn.Query(ctx, "SELECT data FROM "+c.name+" ORDER BY entry_id") // rows has the error too
+	rows, _ := conn.Query(ctx, "SELECT data FROM "+c.name+" ORDER BY entry_id") // any error is also reported by rows
 	_, err := pgx.ForEachRow(rows, []any{&data}, func() error {
 		id++
 		if !bytes.Equal(data, c.entry(id)) {

@@ -14,7 +14,7 @@ import (
 type Catalog struct {
 	run      *campaign.Run
 	progress *campaign.Progress
-	exists   map[string]bool // whether a stream has a name, for the names of which the client is sure
+	exists   map[string]bool // whether a stream with the name exists; only for names about which the client is certain
 }
 
 // Prepare has nothing to create.

@@ -43,7 +43,7 @@ func (w *IdleQueue) Prepare(ctx context.Context, r *campaign.Run) error {
 		answer("RETRY", &second, 0, "ERROR 'twice'"),
 		unchanged,
 	}
-	if r.Plant(changedState) { // the attempts are forgotten
+	if r.Plant(changedState) { // the planted fault forgets the attempts
 		steps = append(steps, rig.Exec("RETRY CONSUMER idle_workers PARKED ALL"))
 	}
 	return r.Operator(ctx).Anywhere("fill the idle queue", steps...)
@@ -71,7 +71,7 @@ func unchanged(ctx context.Context, conn *pgx.Conn) error {
 	return err
 }
 
-// receive fails unless exactly these entries are next.
+// receive returns a step that fails unless RECEIVE delivers exactly these entries next.
 func receive(receipts *[]string, want ...int64) rig.Step {
 	return func(ctx context.Context, conn *pgx.Conn) error {
 		rows, _ := conn.Query(ctx, "RECEIVE FROM idle_workers LIMIT $1 WAIT '30s'", len(want)) // CollectRows returns the error

@@ -79,7 +79,8 @@ func (s *Shop) sell(ctx context.Context, conn *pgx.Conn) error {
 			var first int64
 			_, err = conn.Exec(ctx, "TRIM STREAM shop_orders TO $1", firstAfterTrim(payment))
 			err = cmp.Or(err, conn.QueryRow(ctx, "SELECT coalesce(min(entry_id), 1) FROM shop_orders").Scan(&first))
-			if err != nil || first < firstAfterTrim(payment) { // replicas with gaps trim only a part
+			// Replicas with gaps may trim only a part, so check the result and try again.
+			if err != nil || first < firstAfterTrim(payment) {
 				continue
 			}
 			order++
@@ -98,7 +99,7 @@ func (s *Shop) sell(ctx context.Context, conn *pgx.Conn) error {
 // sighting is what a report has found.
 type sighting struct {
 	orders  []int64
-	payment int64 // the last one; -1 if it has not looked
+	payment int64 // the last payment that the report found; -1 if the report has not looked
 }
 
 func (v sighting) hasExisted() bool {
@@ -111,7 +112,7 @@ func (v sighting) hasExisted() bool {
 		((first == firstAfterTrim(last) && paid) || (first == firstAfterTrim(last-1) && (paid || unpaid)))
 }
 
-// lacks reports whether the sighting is from before a payment.
+// lacks reports whether the sighting shows a state from before the given payment.
 func (v sighting) lacks(payment int64) bool {
 	return slices.Max(append([]int64{0}, v.orders...)) < payment || (v.payment >= 0 && v.payment < payment)
 }
@@ -152,7 +153,7 @@ func (s *Shop) report(ctx context.Context, conn *pgx.Conn) error {
 		way := ways[i]
 		sent, paid := s.run.Now(), s.paid.Load()
 		seen, err := s.look(ctx, conn, way)
-		if rig.Code(err) == "40001" { // the shop trims, or the clocks differ
+		if rig.Code(err) == "40001" { // a report may fail like this because the shop trims, or because the clocks differ
 			s.run.Refused("report", err)
 			continue
 		}

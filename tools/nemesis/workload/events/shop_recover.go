@@ -41,7 +41,8 @@ func loseReceipts(s *campaign.Scene) (campaign.Strike, error) {
 	if !s.Alone {
 		return campaign.NotInStorms, nil
 	}
-	var names []string // the first two can fail together, and leave the catalog its majority
+	// The nodes are ordered so that the catalog keeps its majority if the first two fail together.
+	var names []string
 	if err := s.Operator.Anywhere("list the nodes",
 		rig.Scan("SELECT array_agg(name ORDER BY keeps_catalog, name) FROM walle.nodes WHERE state = 'active'", &names)); err != nil {
 		return campaign.Strike{}, err

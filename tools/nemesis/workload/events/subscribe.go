@@ -39,13 +39,14 @@ func subscription(i int) string { return fmt.Sprint("sub", i) }
 
 func (w *Subscribe) database(i int) string { return w.subscriber.Database(subscription(i)) }
 
-// Prepare starts the subscriber, and creates its tables. These have no key, so that a doubled row is stored, and found.
+// Prepare starts the subscriber, and creates its tables. The tables have no key, so that a duplicate row is stored and
+// the check finds it.
 func (w *Subscribe) Prepare(ctx context.Context, r *campaign.Run) error {
 	if err := errors.Join(w.Feed.Prepare(ctx, r), w.startSubscriber(ctx)); err != nil {
 		return err
 	}
 	tables := []string{"CREATE TABLE " + w.Stream + " (entry_id bigint, term bigint, appended_at timestamptz, n bigint, note text, arrival bigserial)"}
-	if r.Plant(errIncomplete.Error()) { // an entry arrives twice
+	if r.Plant(errIncomplete.Error()) { // the planted fault makes an entry arrive twice
 		tables = append(tables, fmt.Sprintf("INSERT INTO %s (entry_id, n, note) VALUES (1, 7, 'entry 1')", w.Stream))
 	}
 	for i := range w.Subscriptions {
@@ -75,11 +76,13 @@ func (w *Subscribe) startSubscriber(ctx context.Context) error {
 			return err
 		},
 		Command: func(*rig.Server) *exec.Cmd { return w.subscriber.Command() },
-		Excused: func(code int) bool { return code == 1 }, // it refuses to start until its predecessor's children are gone
+		// PostgreSQL refuses to start until the children of its previous process are gone.
+		Excused: func(code int) bool { return code == 1 },
 	})
 }
 
-// Provoke creates the next subscription, or else makes retention trim. During other faults it may do neither.
+// Provoke creates the next subscription, or else makes retention trim. While other faults are in effect, both may
+// fail.
 func (w *Subscribe) Provoke(ctx context.Context) {
 	if !w.provoking.TryLock() {
 		return
@@ -137,7 +140,8 @@ func (w *Subscribe) retain(ctx context.Context) error {
 	}, rig.Exec(fmt.Sprintf("ALTER STREAM %s SET (retention = '%dms')", w.Stream, 1+rand.N(100))))
 }
 
-// Recover creates the subscriptions for which there were too few faults, and waits until retention has trimmed.
+// Recover creates the remaining subscriptions, in case the run had fewer faults than subscriptions. Then it waits
+// until retention has trimmed the stream.
 func (w *Subscribe) Recover(ctx context.Context) error {
 	o := w.run.Operator(ctx)
 	for w.created < w.Subscriptions {

@@ -14,9 +14,10 @@ import (
 
 // An Example describes a service. It is in examples/NAME, and has the stream NAME.
 type Example struct {
-	name          string
-	partitions    int    // if not 0, it is examples/kv with that many streams
-	peers         int    // if not 0, each partition is on two of that many instances; otherwise on all of three
+	name       string
+	partitions int // if not 0, it is examples/kv with that many streams
+	// If not 0, the number of instances, two of which hold each partition; otherwise three instances hold all.
+	peers         int
 	snapshotBytes string // small, so that the log is trimmed often
 
 	put   func(key, value string) request
@@ -25,7 +26,7 @@ type Example struct {
 
 	setUp  []request // requests that prepare the service; they may be repeated
 	chores []request // the leader gets them in turn, one every few seconds
-	check  *request  // every instance must answer it with intact
+	check  *request  // every instance must answer this request with the constant intact
 
 	// Mutant lets an instance answer reads from a state that may be out of date.
 	Mutant *rig.Patch
@@ -42,7 +43,8 @@ var KV = Example{
 	put:           func(key, value string) request { return request{"PUT", "/" + key, value} },
 	get:           func(key string) request { return request{"GET", "/" + key, ""} },
 	value:         func(body string) string { return body },
-	Mutant: &rig.Patch{File: "client/claim.go", Edits: map[string]string{ // a leader goes on until it hears of its successor
+	// With this patch, a leader goes on until it hears of its successor.
+	Mutant: &rig.Patch{File: "client/claim.go", Edits: map[string]string{
 		"return max(c.leaseEnd()-now(), 0)": "return time.Hour",
 		"func() { c.end(errExpired) }":      "func() {}",
 	}},
@@ -82,7 +84,7 @@ var SQLite = Example{
 	setUp: []request{sql("/exec", "CREATE TABLE IF NOT EXISTS kv (key TEXT PRIMARY KEY, value TEXT, padding BLOB)")},
 	chores: []request{
 		sql("/exec", "CREATE INDEX IF NOT EXISTS by_value ON kv (value)"),
-		sql("/exec", "CREATE TABLE IF NOT EXISTS large AS SELECT randomblob(17000000)"), // more than one group
+		sql("/exec", "CREATE TABLE IF NOT EXISTS large AS SELECT randomblob(17000000)"), // too large for one group
 		sql("/exec", "DROP TABLE IF EXISTS large; VACUUM"),
 		sql("/exec", "DROP INDEX IF EXISTS by_value"),
 		sql("/exec", "DROP TABLE IF EXISTS large; VACUUM"),

@@ -36,7 +36,7 @@ type Workload struct {
 	http     *http.Transport
 	history  history.Registers
 	timeout  time.Duration // the timeout of a request; it outlasts a freeze, after which stale answers are most likely
-	values   atomic.Int64  // written so far; each is unique
+	values   atomic.Int64  // the number of values written so far, which makes each value unique
 }
 
 // Prepare builds and starts the instances, and returns when one leads.
@@ -133,7 +133,8 @@ func (w *Workload) Judge(ctx context.Context) error {
 	return errors.Join(err, w.history.Check(w.run.Site.Dir))
 }
 
-// audit reads every key from every instance. It stops the leader each time, until all have led.
+// audit reads every key from every instance. After each pass it stops the leader, until every instance has been the
+// leader.
 func (w *Workload) audit(ctx context.Context) error {
 	for left := slices.Clone(w.service.Servers); len(left) > 0; {
 		leader, err := await(ctx, "write", left, func(s *rig.Server) bool { return w.write(ctx, s, hotKey()) })
@@ -153,7 +154,7 @@ func (w *Workload) audit(ctx context.Context) error {
 
 // auditPartitions reads every key from every instance. An instance leads all partitions only while it runs alone.
 func (w *Workload) auditPartitions(ctx context.Context) error {
-	if w.peers > 0 { // an instance that runs alone cannot fetch
+	if w.peers > 0 { // flush first, because an instance that runs alone cannot fetch checkpoints from the others
 		if err := rig.Retry(ctx, rig.Patience, w.flushAll); err != nil {
 			return err
 		}
@@ -199,7 +200,7 @@ func (w *Workload) readAll(ctx context.Context, leader *rig.Server) error {
 	return nil
 }
 
-// await returns the first server for which try succeeds.
+// await returns the first server for which the function try succeeds.
 func await(ctx context.Context, what string, servers []*rig.Server, try func(*rig.Server) bool) (found *rig.Server, err error) {
 	err = rig.Retry(ctx, rig.Patience, func(context.Context) error {
 		i := slices.IndexFunc(servers, try)

@@ -60,7 +60,8 @@ func check(jobs []job, done []string, unfinished int) error {
 		before, repeated := previous[j.Customer]
 		previous[j.Customer] = line
 		switch {
-		case j.Kind == "poison" && (j.Parked || repeated): // a repeated INSERT waits behind the first
+		// If the INSERT of a poison job was repeated, the second copy waits behind the first, and is not parked.
+		case j.Kind == "poison" && (j.Parked || repeated):
 			poisoned++
 		case j.Kind == "poison":
 			return fmt.Errorf("poison job %s is not parked", j.ID)

@@ -131,7 +131,7 @@ func (w *Programs) succession(name string, limit time.Duration, strike func(*can
 	replace := func(ctx context.Context, e *election) {
 		leader, began := e.leader(), w.run.Now()
 		if leader == nil || os.Remove(leader.file) != nil {
-			return // another fault has deposed it
+			return // another fault has deposed this leader
 		}
 		defer strike(leader)()
 		for e.leader() == nil && backoff.Sleep(ctx, lookEvery) {

@@ -26,7 +26,7 @@ type instance struct {
 	name    string
 	service *Workload
 	log     *slog.Logger
-	hosts   bool // it hosts the partitions, and does so again after a restart
+	hosts   bool // the instance hosts the partitions, also after a restart
 	process atomic.Pointer[process]
 
 	mu   sync.Mutex

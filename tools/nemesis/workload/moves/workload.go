@@ -104,8 +104,8 @@ func (w *Workload) hostAndOther() (host, other *instance) {
 	return w.instances[1], w.instances[0]
 }
 
-// move performs all steps. After the step named fatal, it kills and restarts the new instance, and often the old one
-// too.
+// move performs all steps. After the step that the parameter fatal names, it kills and restarts the new instance, and
+// often the old one too.
 func (w *Workload) move(ctx context.Context, fatal string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*rig.Patience)
 	defer cancel()
@@ -151,7 +151,7 @@ func (w *Workload) Work(ctx context.Context) {
 	}
 }
 
-// Judge demands each acknowledged command, once and in order.
+// Judge demands that each acknowledged command is present once, and in order.
 func (w *Workload) Judge(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rig.Patience)
 	defer cancel()

@@ -60,7 +60,8 @@ func (w *Workload) harmless(name string, restarts bool, do act) campaign.Fault {
 	})
 }
 
-// settle waits until one server commits, and all others could take over. It returns the primary, and when that was started.
+// settle waits until one server commits, and all others could take over. It returns the primary, and the time at which
+// the primary was started.
 func (w *Workload) settle(ctx context.Context) (primary *rig.Server, started time.Time, err error) {
 	err = rig.Retry(ctx, rig.Patience, func(ctx context.Context) error {
 		list, err := w.run.Cluster.Walle(ctx, "postgres", "list", "--json", stream)
@@ -114,7 +115,8 @@ func (w *Workload) startStray(ctx context.Context, s *campaign.Scene, primary *r
 	}
 	data := w.pg.Path(standby.Name)
 	_, err = w.pg.Run(ctx, "pg_ctl", "start", "--pgdata", data, "--log", data+".stray", "--options",
-		"-h '' -k "+data+" -c shared_buffers=16MB -c hot_standby=off") // without a feed, it may never admit sessions
+		// Without a source of WAL, a hot standby might never admit sessions.
+		"-h '' -k "+data+" -c shared_buffers=16MB -c hot_standby=off")
 	return err
 }
 

@@ -9,7 +9,8 @@ import (
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
-// faults returns the faults that are specific to PostgreSQL. Every Service has further ones.
+// faults returns the faults that are specific to PostgreSQL. They are in addition to the faults that every Service
+// has.
 func (w *Workload) faults() []campaign.Fault {
 	v := &w.service
 	faults := []campaign.Fault{v.Fault("kill-backend", w.killBackend), v.Fault("pause-server", w.pauseServer), v.Fault("switch", w.switchOver)}

@@ -55,7 +55,9 @@ func (o *Outbox) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 		if program, err = r.Build("cmd/walle", OutboxMutant); err != nil {
 			return err
 		}
-		o.relays.Excused = func(int) bool { return true } // the relays notice the loss too, but it is the check that is tested
+		// The relays notice the loss too, and exit. Excuse that, because the planted fault tests the workload's own
+		// check.
+		o.relays.Excused = func(int) bool { return true }
 	}
 	if err := o.Database.start(ctx, r, r.Nodes.Program); err != nil {
 		return err
@@ -68,7 +70,8 @@ func (o *Outbox) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	return r.StartService(&o.relays)
 }
 
-// Work runs two clients for each server, which stay with it when it is deposed, and checks new entries as they come.
+// Work runs two clients for each server, and checks new entries as they arrive. The clients stay with their server
+// even when it is deposed.
 func (o *Outbox) Work(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -91,11 +94,12 @@ func (o *Outbox) Work(ctx context.Context) {
 const insertTwo = `WITH rows AS (INSERT INTO outbox (n, follows, began) VALUES ($1, $2, $3), ($1::bigint + 1, $1, $3) RETURNING n, follows)
 INSERT INTO sent TABLE rows`
 
-// write runs transactions while the server is a primary. Some commit late, behind rows with higher ids, and some roll back.
+// write runs transactions while the server is a primary. Some transactions commit late, after rows with higher ids,
+// and some roll back.
 func (o *Outbox) write(ctx context.Context, s *rig.Server, conn *pgx.Conn, durable bool) error {
 	for o.run.Rest(ctx, 1) {
 		if conn.PgConn().ParameterStatus("in_hot_standby") == "on" {
-			if err := conn.Ping(ctx); err != nil { // the answer tells of a promotion
+			if err := conn.Ping(ctx); err != nil { // the answer to the ping updates in_hot_standby after a promotion
 				return err
 			}
 			continue
@@ -147,7 +151,7 @@ func (o *Outbox) audit(ctx context.Context) {
 	for _, row := range entries {
 		numbers = append(numbers, row.N)
 	}
-	// The commit afterwards shows that the server was not a deposed primary.
+	// The commit that follows the query proves that the server was not a deposed primary.
 	err = o.run.Site.Do(ctx, o.Database.primary(),
 		scanRows(&committed, "SELECT n, follows FROM sent WHERE n = ANY ($1) EXCEPT SELECT n, follows FROM outbox", numbers),
 		rig.Exec("SELECT pg_logical_emit_message(true, '', '')"))

@@ -54,7 +54,9 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	if err := w.start(ctx, r, program); err != nil {
 		return err
 	}
-	for _, s := range w.service.Servers { // the mutant commits before there is a backup from which the others could start
+	// Wait for all servers, because the mutant commits even before there is a backup from which the standbys could
+	// start.
+	for _, s := range w.service.Servers {
 		if err := r.Site.Await(ctx, urlOf(s)); err != nil {
 			return err
 		}
@@ -65,7 +67,7 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	return rig.Retry(ctx, rig.Patience, func(ctx context.Context) error { return w.client(ctx, "pgbench", "-iq", w.primary()) })
 }
 
-// start starts the servers, unless another workload has.
+// start starts the servers, unless another workload has already started them.
 func (w *Workload) start(ctx context.Context, r *campaign.Run, program string) (err error) {
 	if w.run != nil {
 		return nil
@@ -111,13 +113,14 @@ func (w *Workload) exec(ctx context.Context, sql string) error {
 	return w.run.Site.Await(ctx, w.primary(), rig.Exec(sql))
 }
 
-// client runs a program where the clients are.
+// client runs a program on the clients' host.
 func (w *Workload) client(ctx context.Context, program string, args ...string) error {
 	_, err := w.run.Site.Clients.Run(w.pg.Command(ctx, program, args...))
 	return err
 }
 
-// chores make the stream end inside records and padding, and make the servers recycle their WAL.
+// chores are statements that make the stream end in the middle of a WAL record or of padding, and make the servers
+// recycle their WAL.
 var chores = []string{
 	"SELECT pg_logical_emit_message(true, 'large', repeat('x', 10000000))",
 	"SELECT pg_switch_wal()",

@@ -103,15 +103,15 @@ func (p *program) settle(ctx context.Context, conn *pgx.Conn) error {
 	return p.catchUp(ctx, conn)
 }
 
-// sure lets the program answer reads from its memory again, unless the outcome of an append is unknown.
+// program.sure lets the program answer reads from its memory again, unless the outcome of an append is unknown.
 func (p *program) sure() {
 	if p.doubt == nil {
 		p.belief.is(p.cursor)
 	}
 }
 
-// record records the outcome of an append. If err is nil, places are those of the group's
-// entries.
+// record records the outcome of an append. If err is nil, the parameter places says where the group's entries were
+// appended.
 func (p *program) record(span history.Span, d doubt, places []place, err error) error {
 	group := d.payloads
 	a := history.Attempt{Span: span, Who: p.who, Digests: digests(group), Outcome: outcomeOf(err), First: d.first}
@@ -123,7 +123,7 @@ func (p *program) record(span history.Span, d doubt, places []place, err error) 
 		}
 		a.First, a.Term = places[0].ID, places[0].Term
 		if p.doubt != nil && p.doubt.first == a.First {
-			p.doubt = nil // it is appended now, or this append has taken its place
+			p.doubt = nil // either the doubtful append is in the log now, or this append has taken its place
 		}
 	case history.Unknown:
 		if p.doubt == nil {
@@ -170,8 +170,8 @@ func (p *program) exact(ctx context.Context, conn *pgx.Conn, group [][]byte) ([]
 	return p.insert(ctx, conn, p.cursor.tail+1, group)
 }
 
-// insert is one statement. If first is not 0, it inserts entries from that id on, unless they
-// are there.
+// insert runs one INSERT. If the given entry id is not 0, the statement inserts the entries from that id on, unless
+// they already exist.
 func (p *program) insert(ctx context.Context, conn *pgx.Conn, first int64, group [][]byte) ([]place, error) {
 	var values []string
 	var args []any
@@ -248,7 +248,7 @@ func (p *program) rollback(ctx context.Context, conn *pgx.Conn, group [][]byte) 
 	return nil, errRolledBack
 }
 
-// batch is several statements before one Sync: an implicit transaction.
+// batch sends several statements before one Sync, which makes them an implicit transaction.
 func (p *program) batch(ctx context.Context, conn *pgx.Conn, group [][]byte) ([]place, error) {
 	var b pgx.Batch
 	places := make([]place, len(group))
@@ -310,8 +310,8 @@ func receive(pipe *pgconn.Pipeline) (a answer, broken error) {
 	return a, broken
 }
 
-// receiveResult receives the answer to the oldest append of a pipeline. The append is durable only
-// when its Sync has ended. broken means that no more answers will come.
+// receiveResult receives the answer to the oldest append of a pipeline. The append is durable only when its Sync has
+// ended. The result broken is set if no more answers will come.
 func receiveResult(pipe *pgconn.Pipeline) (result *pgconn.Result, broken error) {
 	result = new(pgconn.Result)
 	for {

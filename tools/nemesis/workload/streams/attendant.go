@@ -19,7 +19,7 @@ type attendant struct {
 	rand   *rand.Rand
 }
 
-// live runs sessions on any nodes until ctx ends.
+// live runs sessions on random nodes until ctx ends.
 func (c *attendant) live(ctx context.Context, session func(*attendant, context.Context, *pgx.Conn) error) {
 	for backoff.Sleep(ctx, 50*time.Millisecond) {
 		conn, err := c.run.open(ctx, c.run.anyNode(c.rand), settings)
@@ -28,7 +28,9 @@ func (c *attendant) live(ctx context.Context, session func(*attendant, context.C
 		}
 		if err := session(c, ctx, conn); err != nil && ctx.Err() == nil {
 			c.run.Refused("aging", err)
-			if rig.Code(err) == "22023" { // only the reader of the consumer with hold asks for specific entries
+			// This error means that a needed entry was trimmed: only the reader of the consumer with hold asks for
+			// specific entries.
+			if rig.Code(err) == "22023" {
 				c.stream.Complain("%v", err)
 			}
 		}
@@ -36,7 +38,7 @@ func (c *attendant) live(ctx context.Context, session func(*attendant, context.C
 	}
 }
 
-// ask runs a statement, and scans its only row into row, if that is not empty.
+// ask runs a statement. If destinations are given, it scans the statement's only row into them.
 func (c *attendant) ask(ctx context.Context, conn *pgx.Conn, row []any, sql string, args ...any) (err error) {
 	ctx, stop := limit(ctx, conn, lease+patience)
 	defer stop()
@@ -80,7 +82,8 @@ func (c *attendant) feed(ctx context.Context, conn *pgx.Conn) error {
 func (c *attendant) watch(ctx context.Context, conn *pgx.Conn) error {
 	a := c.stream
 	begins := "SELECT coalesce(max(first), 0) FROM walle.replicas WHERE stream = $1"
-	if c.run.ArchiveIn != "" { // the replicas begin after the evicted entries
+	// With an archive, the replicas begin after the evicted entries, so ask walle.streams instead.
+	if c.run.ArchiveIn != "" {
 		begins = "SELECT coalesce(max(first_entry_id), 0) FROM walle.streams WHERE name = $1"
 	}
 	for range 10 {
@@ -121,7 +124,7 @@ func (c *attendant) consume(ctx context.Context, conn *pgx.Conn) (err error) {
 	return nil
 }
 
-// acknowledgeSome reads and acknowledges entries from next on, and returns the id that follows them.
+// acknowledgeSome reads and acknowledges some entries, beginning at the given id. It returns the id that follows them.
 func (c *attendant) acknowledgeSome(ctx context.Context, conn *pgx.Conn, next int64) (int64, error) {
 	a := c.stream
 	a.present.Lock()
@@ -136,7 +139,7 @@ func (c *attendant) acknowledgeSome(ctx context.Context, conn *pgx.Conn, next in
 	return next, c.ask(ctx, conn, nil, "ACK CONSUMER "+a.holder+" TO $1", next-1)
 }
 
-// read checks up to most entries from next on, and returns the id that follows them.
+// read checks a limited number of entries, beginning at the given id. It returns the id that follows them.
 func (a *aging) read(ctx context.Context, conn *pgx.Conn, next, most int64) (int64, error) {
 	var id int64
 	var data []byte

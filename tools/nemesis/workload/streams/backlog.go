@@ -66,7 +66,8 @@ func (a *aging) flood(s *campaign.Scene, bytes int64) (members []*rig.Node, err 
 	return slices.DeleteFunc(slices.Clone(s.Cluster.Nodes), func(n *rig.Node) bool { return !slices.Contains(complete, n.Name) }), err
 }
 
-// awaitFreed waits until the stream is trimmed beyond last, and each of the nodes has had at least want bytes free.
+// awaitFreed waits until the stream is trimmed beyond the given entry, and each of the nodes has had at least the
+// given number of bytes free.
 func (a *aging) awaitFreed(s *campaign.Scene, nodes []*rig.Node, last, want int64) error {
 	return s.Operator.Insist("the holder is back, and space is freed", func() error {
 		if first, _ := a.Bounds(); first <= last {

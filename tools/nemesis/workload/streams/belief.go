@@ -39,7 +39,8 @@ func (b *belief) renewed(until time.Duration) {
 	b.lease.Until = max(b.lease.Until, until)
 }
 
-// is records the known state of the stream. Its counterpart unsure records that the state is not known at present.
+// belief.is records the known state of the stream. Its counterpart, belief.unsure, records that the state is not known
+// at present.
 func (b *belief) is(c cursor) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// A consumer of a shared stream, with its record.
+// A consumer is one consumer of a shared stream, together with its record.
 type consumer struct {
 	*history.Consumer
 	stream       *stream
@@ -82,7 +82,7 @@ func (c *competitor) claim(ctx context.Context, conn *pgx.Conn, mode string) (hi
 	return turn, err
 }
 
-// read reads the entries from next on that its node knows, and returns the id that follows them.
+// read reads the entries that its node knows, beginning at the given id. It returns the id that follows them.
 func (c *competitor) read(ctx context.Context, conn *pgx.Conn, next int64) (int64, error) {
 	ctx, stop := limit(ctx, conn, patience)
 	defer stop()

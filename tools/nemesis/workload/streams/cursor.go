@@ -34,8 +34,8 @@ func (c *cursor) read(ctx context.Context, conn *pgx.Conn, now clock) (history.V
 	return v, err
 }
 
-// readOn reads from the last known entry on. If that entry is not there, shown is false, and
-// nothing was read.
+// readOn reads from the last known entry on. If the node does not have that entry, readOn returns false and reads
+// nothing.
 func (c *cursor) readOn(ctx context.Context, conn *pgx.Conn) (shown bool, err error) {
 	rows, err := conn.Query(ctx, fmt.Sprintf("SELECT entry_id, term, data FROM %s WHERE entry_id >= $1 ORDER BY entry_id", c.stream.Name), max(c.tail, 1))
 	if err != nil {
@@ -72,7 +72,7 @@ func (c *cursor) measure(ctx context.Context, conn *pgx.Conn, now clock) (histor
 	v := history.View{Who: c.who}
 	v.Call = now()
 	err := conn.QueryRow(ctx, "SELECT coalesce(max(entry_id), 0) FROM "+c.stream.Name).Scan(&v.Tail)
-	v.Return, v.Tail = now(), min(v.Tail, c.tail) // it may have caught up
+	v.Return, v.Tail = now(), min(v.Tail, c.tail) // the node may have caught up meanwhile
 	v.Hash = c.stream.HashAt(v.Tail)
 	return v, err
 }

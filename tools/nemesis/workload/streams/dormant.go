@@ -16,8 +16,8 @@ type Dormant struct{ set }
 
 const (
 	dormantGroups = 32
-	dormantGroup  = 16       // entries
-	dormantEntry  = 16 << 10 // bytes
+	dormantGroup  = 16       // entries in each group
+	dormantEntry  = 16 << 10 // bytes in each entry
 )
 
 // Prepare creates and fills the stream.

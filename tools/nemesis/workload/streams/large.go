@@ -17,7 +17,7 @@ import (
 type Large struct{ set }
 
 const (
-	largeGroup    = 6 << 20 // bytes, at most
+	largeGroup    = 6 << 20 // the maximum size of a group, in bytes
 	largeRate     = 250_000 // bytes a second
 	largePatience = 20 * time.Second
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Names is a workload in which clerks work on three names until the record is as large as can be checked, then on
-// three others, and so on. The streams stay, and are read once more at the end.
+// Names is a workload in which clerks work on three names until the record has reached the largest size that can be
+// checked. Then they go on with three other names, and so on. The streams stay, and are read once more at the end.
 type Names struct {
 	run      run
 	progress *campaign.Progress // tracks the changes of the catalog

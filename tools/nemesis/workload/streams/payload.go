@@ -23,7 +23,7 @@ func newPayload(name string, r *rand.Rand) []byte {
 	return sizedPayload(name, size, r)
 }
 
-// sizedPayload makes a payload with size random bytes between its name and its checksum.
+// sizedPayload makes a payload with the given number of random bytes between its name and its checksum.
 func sizedPayload(name string, size int, r *rand.Rand) []byte {
 	p := append([]byte(name), ' ')
 	for range size {

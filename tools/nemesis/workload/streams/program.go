@@ -15,8 +15,8 @@ import (
 )
 
 // A program is a client that claims a stream and appends to it, over and over, like an application. A stream has two
-// programs. Its owner claims it again as soon as it has lost it. Its rival takes it now and then, and soon releases
-// it.
+// programs. The owner claims the stream again as soon as it has lost its claim. The rival takes the stream now and
+// then, and soon releases it.
 type program struct {
 	run    run
 	stream *stream
@@ -53,13 +53,14 @@ func (p *program) live(ctx context.Context) {
 			return
 		}
 		if p.rival && p.stream.large && p.rand.IntN(6) > 0 {
-			continue // each takeover sends a group again, so frequent ones would let none arrive
+			// Each takeover sends the large group again, so with frequent takeovers no group would ever arrive.
+			continue
 		}
 		p.session(ctx)
 	}
 }
 
-// session is one connection, from the claim to its end.
+// session runs one connection, from the claim until the connection ends.
 func (p *program) session(ctx context.Context) {
 	if members := p.run.Cluster.Near(); p.rand.IntN(4) > 0 {
 		p.node = members[(slices.Index(members, p.node)+1)%len(members)]
@@ -90,7 +91,7 @@ func (p *program) session(ctx context.Context) {
 		}
 		if err := p.act(ctx, conn); err != nil {
 			if code := rig.Code(err); code == "WA001" || code == "55000" {
-				p.mode = "WAIT" // another program has it now
+				p.mode = "WAIT" // another program has the stream now
 			}
 			return
 		}
@@ -159,7 +160,7 @@ func (p *program) catchUp(ctx context.Context, conn *pgx.Conn) error {
 	view.Recent = true
 	p.stream.View(view)
 	if view.Tail < p.cursor.tail {
-		return fmt.Errorf("a read ended at %d, before %d", view.Tail, p.cursor.tail) // Check reports it
+		return fmt.Errorf("a read ended at %d, before %d", view.Tail, p.cursor.tail) // Check reports this as a violation
 	}
 	p.belief.is(p.cursor)
 	return nil
@@ -171,7 +172,7 @@ func (p *program) leave(ctx context.Context, conn *pgx.Conn) {
 	case 0: // the connection breaks, without a release
 		drop(conn)
 	case 1:
-		_ = p.release(ctx, conn) // hangUp also releases it
+		_ = p.release(ctx, conn) // if this fails, hangUp releases the stream
 	default:
 		p.belief.giveUp() // hangUp closes the session cleanly, which releases the stream
 	}

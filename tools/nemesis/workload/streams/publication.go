@@ -64,7 +64,7 @@ func receiptOf(result *pgconn.Result) (receipt, error) {
 	}
 	var numbers [3]int64
 	for i, text := range result.Rows[0] {
-		numbers[i], _ = strconv.ParseInt(string(text), 10, 64) // a bigint
+		numbers[i], _ = strconv.ParseInt(string(text), 10, 64) // the value is a bigint, so it parses
 	}
 	return receipt{len(result.Rows), numbers[0], numbers[1], numbers[2]}, nil
 }

@@ -45,7 +45,7 @@ type group struct {
 	repeated bool
 }
 
-// keyLife is how long a key is popular. It limits the operations that porcupine gets at once.
+// keyLife is how long a key is popular. The short time limits the number of operations that porcupine gets at once.
 const keyLife = 2 * time.Second
 
 // live runs until ctx ends.
@@ -183,7 +183,7 @@ func (p *publisher) try(ctx context.Context, g group, do publication) error {
 	return p.record(call, g, told, err)
 }
 
-// record records an attempt that has just ended. It returns its error, unless that is a conflict.
+// record records an attempt that has just ended. It returns the attempt's error, unless the error is a conflict.
 func (p *publisher) record(call time.Duration, g group, told receipt, err error) error {
 	a := history.Attempt{
 		Span: history.Span{Call: call, Return: p.run.Now()}, Who: p.who, Session: p.session, Digests: digests(g.payloads),

@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Retention has a stream whose entries outlast the run, one whose entries expire, and one with a consumer that holds them.
+// Retention is a workload with three streams. The entries of the first outlast the run, those of the second expire,
+// and those of the third are held by a consumer.
 type Retention struct {
 	run     run
 	streams []*aging
@@ -73,7 +74,8 @@ func (w *Retention) Work(ctx context.Context) {
 	working.Wait()
 }
 
-// Recover waits until each stream has taken a new entry, and has lost the earlier ones if they can expire.
+// Recover waits until each stream has taken a new entry, and until its earlier entries are trimmed, if they can
+// expire.
 func (w *Retention) Recover(ctx context.Context) error {
 	before := make([]int64, len(w.streams))
 	for i, a := range w.streams {
@@ -89,7 +91,7 @@ func (w *Retention) Recover(ctx context.Context) error {
 	})
 }
 
-// Judge reads the stream whose entries cannot have expired from every node.
+// Judge reads, from every node, the stream whose entries cannot have expired.
 func (w *Retention) Judge(ctx context.Context) error {
 	a := w.streams[0]
 	_, last := a.Bounds()

@@ -15,7 +15,7 @@ import (
 // run adds the sessions of this package's clients to a campaign.
 type run struct{ *campaign.Run }
 
-// How long clients wait. Every recovery time includes the lease.
+// These constants say how long clients wait. The time to recover from a fault always includes the lease.
 const (
 	lease    = 2 * time.Second
 	patience = 1500 * time.Millisecond // how long to wait for an answer before trying another node
@@ -59,8 +59,8 @@ func (r run) force() string {
 	return "FORCE"
 }
 
-// together pauses a client until the next multiple of paces times Config.Pace. All clients that use it wake at once,
-// and race with each other.
+// together pauses a client until the next multiple of an interval, which is Config.Pace multiplied by the given
+// number. All clients that use it wake at once, and race with each other.
 func (r run) together(ctx context.Context, paces int) bool {
 	period := time.Duration(paces) * r.Pace
 	return backoff.Sleep(ctx, period-r.Now()%period)

@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// A stream of the cluster under test, with its record.
+// A stream is one stream of the cluster under test, together with its record.
 type stream struct {
 	*history.Stream
 	run      run
@@ -24,7 +24,7 @@ type stream struct {
 	large    bool // see Large
 
 	nextLarge atomic.Int64 // when its next large group is due
-	released  atomic.Int64 // when it was released; 0 if it is claimed, or its lease has to expire
+	released  atomic.Int64 // when the stream was released; 0 while it is claimed, or if its lease has to expire first
 	trimmed   atomic.Int64 // the highest trim that was requested
 }
 

@@ -37,7 +37,7 @@ func (w *worker) live(ctx context.Context) {
 	defer w.leave()
 	for w.run.Rest(ctx, 5) {
 		if w.connected(ctx) {
-			jobs, _ := w.receive(ctx, 1+w.rand.IntN(20), 200*time.Millisecond) // the error is counted
+			jobs, _ := w.receive(ctx, 1+w.rand.IntN(20), 200*time.Millisecond) // receive has already counted the error
 			w.handle(ctx, jobs)
 			w.record(jobs)
 		}
@@ -48,7 +48,7 @@ func (w *worker) live(ctx context.Context) {
 func (w *worker) connected(ctx context.Context) bool {
 	if w.conn == nil || w.rand.IntN(50) == 0 {
 		w.leave()
-		w.conn, _ = w.run.open(ctx, w.run.anyNode(w.rand), settings) // the error is counted
+		w.conn, _ = w.run.open(ctx, w.run.anyNode(w.rand), settings) // open has already counted the error
 	}
 	return w.conn != nil
 }
@@ -62,11 +62,11 @@ func (w *worker) leave() {
 
 func (w *worker) handle(ctx context.Context, jobs []*job) {
 	switch w.rand.IntN(100) {
-	case 0: // it crashes
+	case 0: // the worker crashes
 		return
-	case 1: // its ACK races with the timeout
+	case 1: // the worker's ACK races with the timeout
 		backoff.Sleep(ctx, workTimeout)
-	case 2: // it asks for more time, and may overrun that too
+	case 2: // the worker asks for more time, and may overrun that too
 		backoff.Sleep(ctx, workTimeout/2)
 		w.renew(ctx, jobs)
 		backoff.Sleep(ctx, time.Duration(w.rand.Int64N(int64(workTimeout)*3/2)))
@@ -81,7 +81,7 @@ func (w *worker) handle(ctx context.Context, jobs []*job) {
 		}
 	}
 	if w.connected(ctx) {
-		_, _ = w.send(ctx, "RETRY", failed) // otherwise they time out
+		_, _ = w.send(ctx, "RETRY", failed) // if the RETRY fails, the jobs time out
 	}
 	for range 3 {
 		if w.connected(ctx) && w.acknowledge(ctx, done) == nil {
@@ -164,7 +164,7 @@ func (w *worker) acknowledge(ctx context.Context, jobs []*job) error {
 	return err
 }
 
-// send runs a statement with the receipts of jobs, and returns the reason for each that did not count.
+// send runs a statement with the receipts of jobs, and returns the reason for each receipt that was rejected.
 func (w *worker) send(ctx context.Context, verb string, jobs []*job) (map[string]string, error) {
 	if len(jobs) == 0 {
 		return nil, nil

@@ -13,8 +13,9 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/history"
 )
 
-// Writers has streams with an owner and a rival each, and one that a relay hands from node to node. Every second stream
-// is trimmed, and in a cluster of five every second pair has only three replicas.
+// Writers is a workload with several streams, each of which has an owner and a rival. One more stream is handed from
+// node to node by a relay. Every second stream is trimmed. In a cluster of five nodes, every second pair of streams
+// has only three replicas.
 type Writers struct {
 	set
 	Streams int

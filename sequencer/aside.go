@@ -30,7 +30,7 @@ type aside struct {
 	keys     map[*latest]bool
 	failed   []*inlet    // the pipes that end after this batch
 	timer    *time.Timer // wakes the sequencer at due
-	due      time.Time   // when the next job is given up, or may go on; zero if there is none
+	due      time.Time   // when the next job fails or may resume; zero if no job has such a time
 }
 
 type sessionID struct {
@@ -43,8 +43,8 @@ func (j *job) sessionID() sessionID { return sessionID{j.inlet, j.sessionNumber}
 // delay is the state of a job that has been set aside.
 type delay struct {
 	ticket uint64 // identifies the job in its late answer; 0 if the sender was not told that it is aside
-	// giveUp is when the job fails. That is before the request's timeout, so the sender learns that nothing was
-	// appended.
+	// giveUp is when the job fails if it is still aside. That time precedes the request's timeout, so that the sender
+	// learns that nothing was appended.
 	giveUp  time.Time
 	traffic archive.Traffic
 
@@ -81,8 +81,9 @@ func (a *aside) prepare() {
 	}
 }
 
-// awaitRival sets a job aside until a mark ends. The job and the later jobs of its session do not block their keys. If
-// they did, they would hold up the very commit that they are waiting for.
+// awaitRival sets a job aside until another transaction block's mark on one of its keys ends (marks.go). Meanwhile the
+// job and the later jobs of its session do not block their own keys. If they did, they would hold up the very commit
+// that they are waiting for.
 func (q *sequencer) awaitRival(j *job, until time.Time) error {
 	a := &q.aside
 	a.prepare()
@@ -170,9 +171,9 @@ func (q *sequencer) resumeAside(name string) error {
 	return nil
 }
 
-// endFailed ends the pipes of the jobs that were given up. Other jobs of those pipes may still be aside, and block
-// their keys. They are removed only when all jobs are considered again. There may be no fetch under way that would
-// cause that, so endFailed sets the timer to now.
+// endFailed ends the pipes of the jobs that were given up. Other jobs of those pipes may still be aside, where they
+// block their keys until the sequencer reconsiders all jobs. The end of a fetch would make the sequencer do so, but no
+// fetch may be under way. So endFailed sets the timer to fire at once.
 func (q *sequencer) endFailed() error {
 	for _, in := range q.aside.failed {
 		q.wakeAt(time.Now())

@@ -26,7 +26,7 @@ type cache struct {
 	recent, older map[string]*latest
 	bytes         int // the size of recent, without keptBytes
 	olderBytes    int
-	keptBytes     int // the size of the records that keep has added to recent
+	keptBytes     int // the total size of the records that the method keep has added to recent
 	horizon       replication.EntryID
 	turned        replication.EntryID // the last entry when recent was begun
 }
@@ -54,7 +54,7 @@ func (c *cache) get(key []byte) (l *latest, known bool) {
 }
 
 // keep makes a record stay in the cache until the second turn from now. The record's size does not count towards the
-// limit until countKept is called, because a turn would not free the record.
+// cache's limit until the caller calls countKept, because a turn would not free the record.
 func (c *cache) keep(key []byte, l *latest) {
 	c.recent[string(key)] = l
 	c.keptBytes += len(key) + keyOverhead
@@ -64,8 +64,9 @@ func (c *cache) countKept() { c.bytes, c.keptBytes = c.bytes+c.keptBytes, 0 }
 
 func (c *cache) size() int { return c.bytes + c.olderBytes }
 
-// turn begins a new generation if the recent one has used up its half of limit, or both together exceed limit. The turn is
-// postponed while the older generation has entries in flight, because a look-up finds only committed entries.
+// turn begins a new generation if the recent generation has used up half of limit, or if both generations together
+// exceed limit. The turn is postponed while the older generation has entries in flight, because a look-up finds only
+// committed entries.
 func (c *cache) turn(limit int, commit, tail replication.EntryID) (turned bool) {
 	if (c.bytes <= limit/2 && c.size() <= limit) || c.turned > commit {
 		return false

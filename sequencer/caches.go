@@ -14,7 +14,7 @@ import (
 type caches struct {
 	sequencer *sequencer
 	keys      []*key
-	joined    bool  // whether it has a share; a sequencer that only serves reads needs none
+	joined    bool  // the sequencer has a share; one that only serves reads needs none
 	reserved  int64 // bytes of work memory reserved for the current batch
 }
 

@@ -29,14 +29,14 @@ type caretaker struct {
 	appends map[replication.NodeID]streak
 }
 
-// maxAppendPause ends a streak of appends. If a node appends less often, a sequencer on that node would have to renew
-// its lease for each append, which takes longer than the round trip to the caretaker.
+// maxAppendPause is the pause that ends a streak of appends. If a node appends less often, a sequencer on that node
+// would have to renew its lease for each append, which takes longer than the round trip to the caretaker.
 const maxAppendPause = state.LeaseShared
 
 func (c *caretaker) noteReads() { c.readAt.Store(new(time.Now())) }
 
-// timeLeft returns how much longer the sequencer is needed, if its last request was at the given time. A sequencer that is
-// left with only reads becomes a caretaker.
+// timeLeft returns how much longer the sequencer is needed, given the time of its last request. If only reads still
+// need the sequencer, timeLeft makes it a caretaker.
 func (c *caretaker) timeLeft(requested time.Time) time.Duration {
 	idleAfter := c.sequencer.service.cfg.IdleAfter
 	left := idleAfter - time.Since(requested)

@@ -24,7 +24,8 @@ import (
 // accepted for that much longer.
 //
 // For a new check, this grace ends when the check becomes Fenced, because the validation must see all rows that were
-// made without the check. The fence of a trial check outlasts it, for the sake of the check that takes its place.
+// made without the check. The fence of a trial check remains after the trial check is gone, because the check that
+// replaces it needs the fence too.
 //
 // The sequencer itself can test a key, NOT NULL, and a check that only refuses nulls. So these need no grace, and only
 // the rows that violate them are refused.
@@ -45,8 +46,8 @@ func PlannedAt(began time.Time, columns *state.Schema) (p Planned) {
 	return p
 }
 
-// Then returns the period of a group that has the period p, after another statement has added rows to it. If the
-// earlier rows were made without a check, the whole group still counts as made without that check.
+// Then is called when another statement adds rows to a group whose period is p. It returns the group's new period. If
+// the earlier rows were made without a check, the whole group still counts as made without that check.
 func (p Planned) Then(began time.Time, columns *state.Schema) Planned {
 	next := PlannedAt(began, columns)
 	if p != (Planned{}) && slices.ContainsFunc(columns.Checks, p.lacks) {
@@ -55,7 +56,7 @@ func (p Planned) Then(began time.Time, columns *state.Schema) Planned {
 	return next
 }
 
-// lacks reports whether the rows were made without a check that the sequencer cannot test.
+// lacks reports whether the rows were made without the check c, and the sequencer cannot test c by itself.
 func (p Planned) lacks(c state.Check) bool {
 	if c.Since <= p.after || (c.Dropped && !c.Fenced) {
 		return false
@@ -97,7 +98,8 @@ func (p Planned) Misses(columns *state.Schema) bool {
 	return false
 }
 
-// misses reports whether the request does not fit the stream's current columns.
+// misses reports whether the request was made for outdated columns: a row has a null that is refused now, the
+// statement has missed a change of columns, or OnConflict names a key that does not exist.
 func (r *Request) misses(columns *state.Schema) bool {
 	if columns == nil {
 		return false

@@ -30,8 +30,8 @@ import (
 const (
 	// reserveMax is the most numbers that a sequencer reserves beyond those that it was asked for.
 	reserveMax = 1 << 15
-	// reserveShare also limits those extra numbers to a fraction of the numbers that the column's type has left. Two
-	// restarts must not use up a smallserial.
+	// reserveShare also limits those extra numbers to a fraction of the numbers that the column's type has left.
+	// Reserved numbers are lost in a restart, so without this limit two restarts could use up a smallserial.
 	reserveShare = 256
 	// reservePatience is how long a reservation may hold up the sequencer. After that, sessions have to ask again.
 	reservePatience = 20 * time.Millisecond
@@ -122,7 +122,8 @@ func (c *counter) draw(count int64) (before int64, ok bool, err error) {
 	}
 }
 
-// follow moves c to the block that the catalog shows. A block of another owner counts as used up.
+// follow moves c to the block of numbers that the catalog shows. If that block has another owner, c treats it as used
+// up.
 func (c *counter) follow(now state.Counted) {
 	switch {
 	case now.Owner != c.owner:
@@ -132,10 +133,11 @@ func (c *counter) follow(now state.Counted) {
 	}
 }
 
-// reserveAhead extends a block before it runs out. A failure matters only to a draw that needs the numbers.
+// reserveAhead extends the block of numbers before it runs out. If that reservation fails, only a draw that needs the
+// additional numbers is affected.
 func (c *counter) reserveAhead(d state.Desc, count int64) {
 	select {
-	case <-c.reserved: // d may be from before that reservation, so the next draw decides
+	case <-c.reserved: // d may predate the reservation that has just ended, so leave the decision to the next draw
 		c.reserved = nil
 	default:
 		c.reserve(d, count)

@@ -15,7 +15,8 @@ func (s *Service) LastDrawn(ctx context.Context, req Request) (int64, error) {
 	if !s.isIdle(ctx, req) {
 		return s.Draw(ctx, req, 0)
 	}
-	// Each number is reserved before it is drawn, so a fresh catalog covers them all, even if the table is not idle after all.
+	// Each number is reserved in the catalog before it is drawn. So a fresh catalog covers all drawn numbers, even if
+	// the table is not idle after all.
 	fresh, err := s.cfg.Catalog.Refresh(ctx)
 	if err != nil {
 		return 0, withoutCatalog(err)
@@ -41,8 +42,9 @@ func hasSureCounter(d state.Desc) bool {
 	return counts && d.Counted.Doubted == 0 && !d.IsRecovering() && !d.Restoring
 }
 
-// lastWithoutSequencer returns this node's position if it owns the block of a table, and otherwise the end of the block.
-// ok is false if a sequencer has started here, which may be changing the position.
+// lastWithoutSequencer returns the last number that this node has handed out, if the node owns the table's current
+// block. Otherwise it returns the end of that block. ok is false if a sequencer has started on this node, because that
+// sequencer may be handing out numbers.
 func (s *Service) lastWithoutSequencer(d state.Desc) (last int64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

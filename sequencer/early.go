@@ -2,8 +2,9 @@ package sequencer
 
 import "slices"
 
-// The answers of a pipe keep their order, so a dry run waits for the appends of all other sessions before it. On a busy
-// stream, a transaction would then wait for two commits: that of others at its INSERT, and its own.
+// The answers of a pipe keep their order, so a dry run waits for the appends of all other sessions before it. On a
+// busy stream, a transaction would then wait for two commits: the commit of other sessions' appends at its INSERT, and
+// then its own commit.
 //
 // But a decision about keys without an entry in flight rests only on committed entries, and stays true whatever becomes of
 // the flight. So the sequencer sends a copy of that answer ahead (S13):
@@ -31,7 +32,7 @@ func (p *pipe) early(number uint64, a *answer) {
 	d.service.cfg.Engine.Acknowledge(d.stream, p.recovered, a.seen)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	sent, later := d.sent.all(), p.requests-number // sent has the newest requests of the pipe
+	sent, later := d.sent.all(), p.requests-number // the list sent holds the newest requests of the pipe
 	if d.pipe != p || later >= uint64(len(sent)) {
 		return
 	}

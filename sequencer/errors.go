@@ -31,7 +31,8 @@ func IsConflict(err error) bool {
 	return ok || engine.KindOf(err) == engine.KindChanged
 }
 
-// changed returns the error of a conditional append to a stream that ends at tail.
+// changed returns the error for a conditional append (Request.Unchanged) whose stream does not end where the request
+// expects. The parameter tail is where the stream does end.
 func changed(tail replication.EntryID) *engine.Error {
 	return &engine.Error{Op: "append", Kind: engine.KindChanged, Tail: tail}
 }
@@ -52,7 +53,7 @@ func refusal(kind engine.Kind, detail string) *engine.Error {
 // the catalog which lacks a majority.
 const detailNoCatalog = "The stream's name cannot be checked: a majority of the nodes with the catalog does not answer."
 
-// withoutCatalog explains the error of a fresh look-up, if there is one.
+// withoutCatalog adds an explanation to the error of a fresh look-up in the catalog. err may be nil.
 func withoutCatalog(err error) error {
 	if err == nil {
 		return nil

@@ -26,11 +26,12 @@ type fetcher struct {
 
 func newFetcher(q *sequencer) *fetcher {
 	f := &fetcher{wake: q.wake, slots: make(chan struct{}, fetchesAtOnce)}
-	f.ctx, f.stop = context.WithCancel(q.service.closing) // not q.ctx, where progress would count as a transfer
+	f.ctx, f.stop = context.WithCancel(q.service.closing) // under q.ctx, progress would count as a transfer
 	return f
 }
 
-// start calls read in the background. Then the sequencer's goroutine calls apply, which is told whether read has succeeded.
+// start calls the function read in the background. When read has returned, the sequencer's goroutine calls apply, and
+// tells it whether read has succeeded.
 func (f *fetcher) start(j *job, read func(context.Context) error, apply func(complete bool)) {
 	d, in := j.delayed(), j.inlet
 	d.fetching = true

@@ -13,7 +13,7 @@ type decision struct {
 	answer
 	inlet   *inlet
 	due     time.Time     // the deadline of the request
-	appends bool          // the engine has its rows, and reports their outcome
+	appends bool          // the engine has got the request's rows, and will report their outcome
 	aside   bool          // the request is set aside, and gets another decision later
 	refusal *engine.Error // if set, the request is not taken, and the pipe ends here
 }
@@ -35,10 +35,10 @@ type flight struct {
 	doubtful  bool           // an append has had an unknown outcome
 	refused   bool           // an append has been refused
 	emptied   chan struct{}  // closed when there are no decisions; nil unless await is waiting
-	wakes     bool           // wake is signalled when there are no decisions
+	wakes     bool           // the flight signals wake when its last decision has left
 }
 
-// callback returns what the engine has to call with the outcome of each append.
+// callback returns the function that the engine has to call with the outcome of each append.
 func (f *flight) callback() func(engine.AppendResult) {
 	if f.done == nil {
 		f.done = f.appended

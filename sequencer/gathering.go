@@ -15,21 +15,22 @@ type gathering struct {
 	sequencer *sequencer
 	rule      gather.Rule
 
-	began     time.Time // of the round
+	began     time.Time // when the current round began
 	committed time.Time // zero unless the round has appended a record
-	early     int       // the calls that had arrived for the next round by then
+	early     int       // how many calls for the next round had arrived at the time committed
 }
 
 func (g *gathering) begin() { g.began, g.committed = time.Now(), time.Time{} }
 
-// appended takes the outcome of the round's append. It counts the calls before any answer leaves, or a worker that
-// returns quickly would be counted twice.
+// appended receives the outcome of the round's append. It counts the queued calls before any answer leaves. Otherwise
+// a worker that calls again quickly would be counted twice: as queued, and as still expected.
 func (g *gathering) appended(r engine.AppendResult) {
 	g.committed, g.early = time.Now(), g.sequencer.queued()
 	g.sequencer.flight.appended(r)
 }
 
-// await waits until the eager workers of the round have called again, or the rule's patience is over.
+// await waits until the eager workers of the round have called again, but no longer than g.rule.Patience after the
+// round's commit.
 func (g *gathering) await(round []job) {
 	if g.committed.IsZero() {
 		return
@@ -46,7 +47,7 @@ func (g *gathering) await(round []job) {
 	}
 }
 
-// awaitJobs waits until so many jobs are queued, or a deadline has passed.
+// awaitJobs waits until the given number of jobs is queued, or the deadline has passed.
 func (q *sequencer) awaitJobs(jobs int, deadline time.Time) {
 	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()

@@ -26,7 +26,7 @@ type inlet struct {
 	replier   replier
 	ended     atomic.Bool // the sequencer takes no more requests from this pipe (S2)
 	tickets   uint64      // the last ticket of a request that was set aside; only the sequencer's goroutine uses it
-	requests  uint64      // how many requests it has received; the sequencer's mutex guards it
+	requests  uint64      // how many requests the pipe has delivered; the sequencer's mutex guards it
 }
 
 // job is a request that has reached a sequencer, with the state that the sequencer keeps for it.
@@ -93,8 +93,9 @@ func (q *sequencer) admit(in *inlet) (older *inlet) {
 	return older
 }
 
-// endSuperseded ends the pipes that newer ones have replaced, cleanly: their senders may still be listening (overdue.go). It
-// must be called between two batches, when the flight has all decisions about their requests.
+// endSuperseded ends the pipes that newer pipes have replaced. It ends them cleanly, because their senders may still
+// be listening (overdue.go). It must be called between two batches, when all decisions about the requests of those
+// pipes are in the flight.
 func (q *sequencer) endSuperseded(inlets []*inlet) {
 	for _, in := range inlets {
 		_ = q.flight.add(decision{inlet: in, refusal: refusal(engine.KindNoQuorum, "The connection to the stream's sequencer was replaced.")})
@@ -105,7 +106,8 @@ func (in *inlet) put(r *Request, version replication.EntryID) {
 	in.putAll([]job{{Request: *r, inlet: in, version: version}})
 }
 
-// putAll queues jobs. The senders' limits bound the queue.
+// putAll adds jobs to the sequencer's queue. The queue needs no limit, because each sender limits its unanswered
+// requests.
 func (in *inlet) putAll(jobs []job) {
 	q := in.sequencer
 	if q == nil || in.ended.Load() {

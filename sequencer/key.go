@@ -23,12 +23,14 @@ type key struct {
 
 	isTrial bool // the key is not committed yet, so it skips no row: see isTrialConflict
 
-	// The values of a further key are put together in scratch, and then share blocks of memory.
+	// Each value of a further key is assembled in scratch, and then copied into a block of memory that many values
+	// share.
 	scratch   [64]byte
 	freeBytes []byte
 }
 
-// newKeys returns the keys of the sequencer's present columns. The stream's own comes first.
+// newKeys returns the keys of the stream, according to the sequencer's present columns. The stream's own key comes
+// first.
 func newKeys(q *sequencer) (list []*key) {
 	add := func(l log, unique bool, target OnConflict) {
 		list = append(list, &key{log: l, unique: unique, target: target, cache: newCache(q.next - 1)})
@@ -91,7 +93,7 @@ const versionBytes = 8
 // own and the row has no valid version.
 func (l *log) parse(data []byte) (p parsed, ok bool) { return l.parseWith(data, nil) }
 
-// parseWith is parse, but the value of a further key may be in scratch.
+// parseWith is like parse, but may assemble the value of a further key in scratch.
 func (l *log) parseWith(data, scratch []byte) (p parsed, ok bool) {
 	if l.further != nil {
 		p.key = l.further.Value(data, scratch)

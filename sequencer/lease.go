@@ -16,7 +16,7 @@ import (
 // ClaimName is the name under which a sequencer claims its stream.
 const ClaimName = "sequencer"
 
-// quorumTimeout limits each wait for a majority that is not the wait of an append.
+// quorumTimeout limits each wait for a majority, except the wait for an append, which has its own timeout.
 const quorumTimeout = 3 * time.Second
 
 // quorumTimeout returns the constant quorumTimeout, extended if the nodes are slow.
@@ -59,7 +59,8 @@ func (q *sequencer) begin() (err error) {
 	return err
 }
 
-// withoutMajority explains why a claim or a renewal has failed, unless that was because of another claim.
+// withoutMajority adds an explanation to the error of a failed claim or renewal, unless another node's claim has
+// caused the failure.
 func withoutMajority(err error) error {
 	if kind := engine.KindOf(err); kind == engine.KindHeld || kind == engine.KindFenced {
 		return err
@@ -161,7 +162,7 @@ func (q *sequencer) confirm() error {
 	return withoutCatalog(err)
 }
 
-// refresh makes this node know all changes of the catalog, including pending ones that a sender may know.
+// refresh brings this node's catalog up to date, including pending changes that a sender may already know.
 func (q *sequencer) refresh(ctx context.Context) error {
 	_, err := q.service.cfg.Catalog.Refresh(ctx)
 	return withoutCatalog(err)

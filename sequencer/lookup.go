@@ -30,9 +30,10 @@ func (l *log) request(read engine.ReadRequest, list [][]byte) keys.Request {
 // visitor receives an entry of a key, and returns true if it needs no older entry of that key.
 type visitor func(*replication.Entry, parsed) (done bool)
 
-// walk visits the entries that have one of the key values in list, from the committed entry from downwards. It stops
-// visiting a value once visit returns true for it. Abandoned entries are skipped. The index only saves time: where
-// the index is missing or damaged, package keys scans the log.
+// walk visits the entries that have one of the key values in list. It begins at the entry given by the parameter from,
+// which must be committed, and moves towards older entries. It stops visiting a value once visit returns true for it.
+// Abandoned entries are skipped. The index only saves time: where the index is missing or damaged, package keys scans
+// the log.
 func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID, visit visitor) error {
 	if len(list) == 0 || from < l.first {
 		return nil
@@ -52,14 +53,15 @@ func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID,
 	return nil
 }
 
-// walkRun is walk for a range without abandoned entries. It removes the keys that are done from wanted.
+// walkRun is like walk, for a range without abandoned entries. It removes a key from wanted once visit has returned
+// true for that key.
 func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool, run state.Run, visit visitor) error {
 	for q, from := l.sequencer, run.Last; len(wanted) > 0 && from >= run.First; {
 		list = slices.DeleteFunc(list, func(key []byte) bool { return !wanted[string(key)] })
 		read := l.request(engine.ReadRequest{To: from, Descending: true, Few: len(list)}, list)
 		scan := q.service.cfg.Keys.ReadWithin(read, engine.Bounds{First: run.First, Commit: from})
-		// A key that is done may have a million older entries. Once passing them has cost more than a new search
-		// would, the search begins again without the keys that are done.
+		// A key that needs no more visits may have a million older entries. Once skipping such entries has cost more
+		// than a new search would, the search begins again with only the keys that are still wanted.
 		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
 			if !scan.Next(ctx) {
 				_ = scan.Close() // closing a read-only scan cannot lose anything
@@ -108,11 +110,11 @@ func (l *log) walkFar(ctx context.Context, list [][]byte, from replication.Entry
 	return l.walk(ctx, rest(), from, visit)
 }
 
-// walker is walk or walkFar.
+// walker is the type of the methods walk and walkFar.
 type walker func(context.Context, [][]byte, replication.EntryID, visitor) error
 
-// findLatest returns the latest entry of each key value in list, searching downwards from the committed entry from.
-// After an error it also returns what it has found so far.
+// findLatest returns the latest entry of each key value in list. It searches towards older entries, beginning at the
+// committed entry that the parameter from names. After an error it also returns what it has found so far.
 func (l *log) findLatest(ctx context.Context, list [][]byte, from replication.EntryID, walk walker) (map[string]latest, error) {
 	found := make(map[string]latest)
 	err := walk(ctx, list, from, func(e *replication.Entry, p parsed) (done bool) {
@@ -157,8 +159,8 @@ func (c *comparison) with(data []byte, p parsed) {
 	delete(c.rows, at)
 }
 
-// visit compares one entry during a walk down the versions of a key. It ends the walk for that key if no older
-// version is wanted, or the next wanted version is too far away (see compareFar).
+// visit compares one entry during a walk from the newer to the older versions of a key. It ends the walk for that key
+// if no older version is wanted, or the next wanted version is too far away (see compareFar).
 func (c *comparison) visit(e *replication.Entry, p parsed) (done bool) {
 	c.with(e.Data, p)
 	ahead := c.ahead[string(p.key)]
@@ -177,7 +179,7 @@ func (l *log) compareFar(ctx context.Context, c *comparison, key []byte, from re
 		if err == nil {
 			err = l.walk(ctx, [][]byte{key}, at.Through, c.visit)
 		}
-		if err != nil || len(c.ahead[string(key)]) == len(ahead) { // the rest is trimmed
+		if err != nil || len(c.ahead[string(key)]) == len(ahead) { // the remaining versions are trimmed
 			return err
 		}
 	}
@@ -218,7 +220,8 @@ func (v *versions) compareBy(
 	}
 	if d := j.delay; d != nil {
 		if c := d.compared; c != nil && c.schema.Equal(stream.Schema) && slices.Equal(c.repeated, repeated) {
-			return c.wrong, len(c.rows) > 0, nil // the job has blocked its keys since that comparison
+			// The job has blocked its keys since that comparison, so the result still holds.
+			return c.wrong, len(c.rows) > 0, nil
 		}
 		if d.fetching || d.failure != nil {
 			return nil, false, errAside
@@ -265,7 +268,8 @@ func (v *versions) compareBy(
 	return nil, false, errAside
 }
 
-// compareAll compares the rows of some keys with the entries up to from. It can continue a comparison that has failed.
+// compareAll compares the rows that have the keys in list with the entries of the log, up to the entry that the
+// parameter from names. It can continue a comparison that an error has interrupted.
 func (l *log) compareAll(ctx context.Context, c *comparison, list [][]byte, from replication.EntryID, walk walker) error {
 	err := walk(ctx, list, from, c.visit)
 	for i := 0; i < len(list) && err == nil; i++ {

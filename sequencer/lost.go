@@ -17,8 +17,8 @@ import (
 // A row without a version then gets 108, which was never issued. A row that gives version 8 may be right, and its
 // client has no other way to go on. So that row is appended (S12).
 
-// addLost corrects found, which has the latest readable entry of each key, for the abandoned entries that follow those
-// entries. The keys have no entries above horizon.
+// addLost corrects the map found, which holds the latest readable entry of each key. It accounts for the abandoned
+// entries that follow those readable entries. The keys have no entries above horizon.
 func (l *log) addLost(ctx context.Context, found map[string]latest, horizon replication.EntryID) {
 	req := l.request(engine.ReadRequest{}, nil)
 	var readable []replication.EntryID
@@ -34,7 +34,8 @@ func (l *log) addLost(ctx context.Context, found map[string]latest, horizon repl
 			k := found[string(key)]
 			switch {
 			case readable[i] > lost.Last:
-			case k.entry > lost.Last: // a later range has the key, and may have skipped versions for this one
+			// The key occurs in a later lost range, whose entries may have skipped versions because of this range.
+			case k.entry > lost.Last:
 				k.version += counts[i]
 				k.doubt += int64(lost.Last+1-lost.First) - counts[i]
 			case counts[i]+unknown > 0:
@@ -42,7 +43,7 @@ func (l *log) addLost(ctx context.Context, found map[string]latest, horizon repl
 				if lost.Grown { // as above: an entry may have skipped versions for the earlier part of the range
 					k.doubt = int64(lost.Last+1-lost.First) - counts[i]
 				}
-				if readable[i] == 0 { // its versions may have begun among the trimmed entries
+				if readable[i] == 0 { // the key's first versions may be among the trimmed entries
 					k.doubt += int64(l.first - 1)
 				}
 			}

@@ -16,7 +16,7 @@ import (
 const (
 	// valueBytes is about what a value of a key takes while its batch is decided, with its record in the cache.
 	valueBytes = 256
-	// manyValues is the number of key values from which a batch counts as large. A smaller batch never waits for
+	// manyValues is the least number of key values in a batch that counts as large. A smaller batch never waits for
 	// memory.
 	manyValues = 4096
 	// partValues is the most key values that are decided together. A larger batch is split, but a single request
@@ -42,9 +42,9 @@ func newKeyMemory(cfg Config) *keyMemory {
 // share returns how many bytes one sequencer may have in its caches.
 func (m *keyMemory) share() int { return m.cacheBytes / max(1, int(m.caches.Load())) }
 
-// join gives a sequencer a share of the cache memory. That shrinks the shares of the others, so join wakes them to
-// evict records, but only when the number of caches has grown by an eighth. Waking them each time would be slow with
-// thousands of tables.
+// join gives a sequencer a share of the cache memory. That shrinks the shares of the other sequencers, so join wakes
+// them to evict records. It does so only when the number of caches has grown by an eighth, because waking all
+// sequencers each time would be slow with thousands of tables.
 func (m *keyMemory) join(wake chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -68,7 +68,7 @@ func (l *leftPipe) noteAside() {
 	l.aside[l.tickets] = l.next()
 }
 
-// owed reports whether r had no answer when the pipe was left. l may be nil.
+// owed reports whether r still had no answer when the sender left the pipe. l may be nil.
 func (l *leftPipe) owed(r *request) (ok bool) {
 	if l != nil {
 		_, ok = l.results[r]
@@ -76,9 +76,10 @@ func (l *leftPipe) owed(r *request) (ok bool) {
 	return ok
 }
 
-// overdueRequests wait for pipes that were left. The sender's mutex guards them.
+// overdueRequests holds the requests that wait for an answer from a pipe which their sender has left. The sender's
+// mutex guards it.
 type overdueRequests struct {
-	list     []overdueRequest // those of each session in their order
+	list     []overdueRequest // the requests of each session are in their original order
 	sessions map[*Session]bool
 }
 
@@ -112,7 +113,7 @@ func (d *sender) settleOverdueLocked() {
 		case r.behind(), d.passedLocked(r.deadline), o.pipe.ended && !o.pipe.cleanly:
 			d.dropLocked(r, o.why)
 		case o.pipe.ended:
-			r.isInLog = false // those rows are another session's
+			r.isInLog = false // the equal rows in the log belong to another session
 			again = append(again, r)
 		default:
 			still.list, still.sessions[r.session] = append(still.list, o), true

@@ -23,7 +23,8 @@ const (
 	maxQueueing = 100 * time.Millisecond
 )
 
-// pacer limits how much of a pipe's requests is on its way. One goroutine calls send, and another echo.
+// pacer limits how many bytes of a pipe's requests are in transit. One goroutine calls send, and another goroutine
+// calls echo.
 type pacer struct {
 	echoed   chan struct{} // signals that a mark has come back
 	unmarked int           // bytes that were sent since the last mark; send owns it
@@ -102,10 +103,10 @@ func (p *pacer) echo() {
 	signal(p.echoed)
 }
 
-// maxMessage is more than Config.PipeBytes and the largest group together.
+// maxMessage is the size limit of a message. It exceeds the sum of Config.PipeBytes and the size of the largest group.
 const maxMessage = 64 << 20
 
-// receive is the counterpart of pacer.send. It returns the next whole message for in.
+// receive is the counterpart of pacer.send. It returns the next whole message that arrives at the inlet.
 func (r *responder) receive(in *inlet) (message []byte, ok bool) {
 	message, ok = r.skipMarks()
 	size, inPieces := announcedSize(message)

@@ -22,14 +22,15 @@ import (
 
 // link is the direction from the sender to the sequencer. Its methods do not block.
 type link interface {
-	// put sends a request. version is that of the sender's catalog.
+	// put sends a request. The parameter version is the version of the sender's catalog.
 	put(r *Request, version replication.EntryID)
 	close()
 }
 
 // replier is the direction from the sequencer to the sender. Its methods do not block.
 type replier interface {
-	// ready says that the sequencer takes requests. recovered is Config.Recovered of the sequencer's stream.
+	// ready says that the sequencer now takes requests. The parameter recovered is Config.Recovered of the sequencer's
+	// stream.
 	ready(recovered replication.ConfigNumber)
 	// claim reports a term that the sequencer's claim has won, and the claim's commit. It is called before ready, and
 	// periodically afterwards.
@@ -39,9 +40,10 @@ type replier interface {
 	answer(a *answer)
 	// aside says that the oldest request without an answer is set aside, and gives that request the next ticket.
 	aside()
-	// early brings the answer to a request ahead of its turn. number counts the requests of the pipe, from 1.
+	// early delivers the answer to a request before the answers to earlier requests. number is the request's position
+	// in the pipe, counted from 1.
 	early(number uint64, a *answer)
-	// ring passes on Round.Ring.
+	// ring tells the sender that a Dispatcher has news: see Round.Ring.
 	ring()
 	// advance reports that a large transfer, for which the requests are waiting, has made progress (transfer.go).
 	advance()
@@ -78,17 +80,17 @@ type pipe struct {
 
 	// The sender's mutex guards these.
 	why      *engine.Error
-	broken   bool      // it has not ended cleanly
+	broken   bool      // the pipe has ended, but not cleanly
 	heard    time.Time // the last answer or advance, or when a request entered the empty pipe
-	advanced time.Time // of the last advance
-	requests uint64    // how many were sent
+	advanced time.Time // when the sequencer last called advance
+	requests uint64    // how many requests were sent
 	tickets  uint64    // how many requests were set aside
 	answered bool      // the pipe has answered a request other than a barrier
 
 	seen replication.EntryID // the highest answer.seen so far
 
 	drained chan struct{} // nil unless the pipe is to end as soon as it is empty: see leaveDetour
-	left    *leftPipe     // nil unless the sender has left it for a detour; only its goroutine sets it
+	left    *leftPipe     // set by the sender's goroutine when it leaves the pipe for a detour; otherwise nil
 }
 
 func (p *pipe) local() bool { return p.node == p.sender.service.cfg.Self }
@@ -166,7 +168,8 @@ func (p *pipe) finishLocked(why *engine.Error, untaken bool) {
 	}
 	p.why, p.broken = why, !untaken
 	close(p.ended)
-	// A sequencer that waits for the catalog only seems unreachable.
+	// A pipe may break because the sequencer is waiting for the catalog. Keep the earlier error then, which names the
+	// real cause.
 	waitsForCatalog := p.broken && d.why != nil && LacksCatalog(d.why)
 	if why.Kind != engine.KindHeld && !waitsForCatalog { // KindHeld only says where to try next
 		d.why = why
@@ -177,7 +180,7 @@ func (p *pipe) finishLocked(why *engine.Error, untaken bool) {
 	d.pipe = nil
 	d.ring()
 	var unanswered, again []*request
-	for _, ticket := range d.aside.tickets() { // they were sent before the others
+	for _, ticket := range d.aside.tickets() { // these requests were sent before those that are not aside
 		unanswered = append(unanswered, d.aside.remove(ticket))
 	}
 	for d.sent.len() > 0 {
@@ -191,7 +194,7 @@ func (p *pipe) finishLocked(why *engine.Error, untaken bool) {
 		}
 	}
 	d.waiting = slices.Concat(again, d.waiting)
-	d.expireWaitingLocked() // a transfer may have kept some beyond their deadlines
+	d.expireWaitingLocked() // a transfer may have kept some requests beyond their deadlines
 }
 
 // use makes p the sender's pipe, unless it has ended.

@@ -48,7 +48,8 @@ type route struct {
 	broken  int                // how many consecutive pipes have broken
 
 	misses map[replication.NodeID]int // for each node, how many pipes to it have broken before they were ready
-	// failures counts each node's pipes that have ended since the last answer, unless they named another holder.
+	// failures counts, for each node, the pipes to that node that have ended since the last answer. A pipe does not
+	// count if its error has named another node as the holder of the claim.
 	failures map[replication.NodeID]int
 }
 
@@ -61,7 +62,7 @@ func newRoute(s *Service) *route {
 
 // attempt is a pipe to try.
 type attempt struct {
-	node    replication.NodeID // of the sequencer
+	node    replication.NodeID // the node of the sequencer
 	hop     replication.NodeID // the node to dial; it differs from node for a detour
 	timeout time.Duration      // how long a pipe to another node may take to become ready
 }
@@ -118,8 +119,9 @@ func (r *route) next(desc state.Desc) attempt {
 	return attempt{member, member, lease / 4 * time.Duration(min(1+r.broken, 4))}
 }
 
-// candidate returns the member that is asked to become the sequencer: the nearest one that is connected. A member that
-// has failed goes to the end of the line, so that a near one cannot keep the sender from a far one that works.
+// candidate returns the member that is asked to become the sequencer: the nearest member that is connected. A member
+// whose pipe has failed is tried last, so that a near member that fails cannot keep the sender from a distant member
+// that works.
 func (r *route) candidate(desc state.Desc) replication.NodeID {
 	cfg := &r.service.cfg
 	isAway := func(n replication.NodeID) bool { return n != cfg.Self && !cfg.Peers.Responsive(n) }
@@ -177,7 +179,8 @@ func (d *sender) serve(desc state.Desc, to attempt) *pipe {
 // the sender gives the pipe up once all its requests have timed out, but a request may have no timeout.
 const maxSilence = time.Minute
 
-// watch returns when a pipe has ended, or should be given up. A node that hangs or loses power closes no connection.
+// watch returns when a pipe has ended, or when the sender should give the pipe up. The second case exists because a
+// node that hangs or loses power does not close its connections.
 //
 // A sequencer whose node answers gets one lease to notice that it is replaced. It then ends the pipe cleanly (S4).
 func (d *sender) watch(p *pipe, hop replication.NodeID) {
@@ -213,8 +216,8 @@ func (d *sender) watch(p *pipe, hop replication.NodeID) {
 }
 
 // lost reports whether the sequencer of a silent pipe is gone. It is gone if the members have accepted another node's
-// claim, or if its node does not answer and has long stopped renewing the lease. A sequencer that is merely slow
-// keeps its pipes. answers reports whether the sequencer's node has answered the request for its status.
+// claim, or if its node does not answer and has long stopped renewing the lease. A sequencer that is merely slow keeps
+// its pipes. The result named answers reports whether the sequencer's node has answered the request for its status.
 func (d *sender) lost(p *pipe) (lost, answers bool) {
 	cfg := &d.service.cfg
 	desc, ok := cfg.Catalog.Snapshot().StreamByID(d.stream)

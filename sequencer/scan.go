@@ -27,7 +27,8 @@ func (s *Service) Scan(
 				return 0, err
 			}
 			target := engine.Target{Stream: d.ID, Config: d.Config}
-			if err := s.cfg.Engine.Ends.ConfirmTrim(ctx, target, trimmed.First); err != nil { // or the entries may return
+			// An unconfirmed trim may be undone.
+			if err := s.cfg.Engine.Ends.ConfirmTrim(ctx, target, trimmed.First); err != nil {
 				return 0, err
 			}
 			run.First = trimmed.First

@@ -17,17 +17,17 @@ import (
 type search struct {
 	*Config
 	stream replication.StreamID
-	broken *pipe // has carried the requests; its field recovered identifies the history
-	next   *pipe // has answered the barrier
+	broken *pipe // the pipe that carried the requests; its field recovered identifies the history
+	next   *pipe // the pipe that has answered the barrier
 }
 
-// findings are the result of a search.
+// findings holds the result of a search.
 type findings struct {
-	present map[*request]bool   // these may have been appended, and the others certainly were not
-	own     map[*request]Result // these were certainly appended (S15)
+	present map[*request]bool   // requests that may have been appended; all others certainly were not
+	own     map[*request]Result // requests that were certainly appended (S15)
 }
 
-// A search reads at most this much, since the node's other appends to the stream wait for it.
+// These constants limit how much a search reads, since the node's other appends to the stream wait for the search.
 const (
 	maxSearchEntries = 1_000_000
 	maxSearchBytes   = 256 << 20
@@ -38,8 +38,8 @@ var (
 	errSearchShort   = errors.New("not all entries could be read")
 )
 
-// find looks for requests up to an entry. sentAfter has request.after for each of them, since the search runs without
-// the sender's mutex.
+// find looks for the rows of requests in the log. The parameter through is the last entry to read. sentAfter holds a
+// copy of request.after for each request, since the search runs without the sender's mutex.
 func (s search) find(
 	ctx context.Context, sentAfter map[*request]replication.EntryID, through replication.EntryID,
 ) (findings, error) {
@@ -78,8 +78,9 @@ func (s search) find(
 	return findings{present, own}, err
 }
 
-// mayBeAppended judges a request by which of its rows are in the log. A group is atomic, so one absent row decides, unless
-// the sequencer may have skipped that row.
+// mayBeAppended reports whether a request may have been appended, judging by which of its rows are in the log. A group
+// is atomic, so one absent row proves that the request was not appended, unless the sequencer may have skipped that
+// row.
 func (r *Request) mayBeAppended(isInLog func(row []byte) bool) (may bool) {
 	for i, data := range r.Rows {
 		switch {
@@ -92,7 +93,8 @@ func (r *Request) mayBeAppended(isInLog func(row []byte) bool) (may bool) {
 	return may
 }
 
-// describe fails unless this node reads the history of the search.
+// describe returns the stream's description. It fails if the stream is gone, or if a recovery has changed its history
+// since the requests were sent.
 func (s search) describe() (state.Desc, error) {
 	switch desc, ok := s.Catalog.Snapshot().StreamByID(s.stream); {
 	case !ok:
@@ -104,7 +106,7 @@ func (s search) describe() (state.Desc, error) {
 	}
 }
 
-// read visits every entry above after and up to through, or fails.
+// read visits the entries from after+1 to through. It fails if it cannot read all of them.
 func (s search) read(ctx context.Context, desc state.Desc, after, through replication.EntryID, visit func(*replication.Entry)) error {
 	if after == through {
 		return nil
@@ -132,7 +134,7 @@ func (s search) read(ctx context.Context, desc state.Desc, after, through replic
 	return nil
 }
 
-// cutRow is a row around its version, which is the only field that a sequencer assigns.
+// cutRow holds the parts of a row before and after its version, which is the only field that a sequencer assigns.
 type cutRow struct{ before, version, after []byte }
 
 func cutVersion(schema *state.Schema, data []byte) cutRow {
@@ -144,7 +146,8 @@ func cutVersion(schema *state.Schema, data []byte) cutRow {
 	return cutRow{data[:len(data)-len(rest)-len(version)], version, rest}
 }
 
-// digest is the same for a row and its entry. A collision merely leaves an outcome unknown.
+// digest returns a hash that is the same for a row and for the entry that was made from it. A collision merely leaves
+// an outcome unknown.
 func digest(schema *state.Schema, data []byte) uint64 {
 	cut := cutVersion(schema, data)
 	return 31*xxhash.Sum64(cut.before) + xxhash.Sum64(cut.after)

@@ -40,8 +40,8 @@ type sender struct {
 	due     time.Time     // when the timer fires; zero if it is not set
 	why     *engine.Error // why there is no pipe; may be nil
 	ring    func()        // the latest Request.Ring
-	asleep  bool          // the goroutine waits for wake
-	started bool          // the goroutine runs
+	asleep  bool          // the sender's goroutine is waiting for a signal on wake
+	started bool          // the sender's goroutine has been started
 	retired bool          // the goroutine has ended, and the service has forgotten the sender
 }
 
@@ -133,7 +133,7 @@ func (d *sender) sendLocked(now time.Time) {
 	d.waiting = held
 }
 
-// putLocked puts a request into the pipe. version is that of this node's catalog.
+// putLocked puts a request into the pipe. The parameter version is the version of this node's catalog.
 func (d *sender) putLocked(r *request, version replication.EntryID) {
 	d.sent.push(r)
 	d.pipe.requests++
@@ -162,8 +162,8 @@ func (d *sender) signalRoomLocked() {
 	}
 }
 
-// refuseLocked fails the waiting requests for which reason returns an error, and those that follow a failed request
-// of their session.
+// refuseLocked fails each waiting request for which the function reason returns an error. It also fails each waiting
+// request that follows a failed request of the same session.
 func (d *sender) refuseLocked(reason func(*request) *engine.Error) {
 	d.waiting = slices.DeleteFunc(d.waiting, func(r *request) bool {
 		why := reason(r)
@@ -239,7 +239,8 @@ func (d *sender) expire() {
 	d.sendLocked(time.Now()) // the doubt may have ended
 }
 
-// passedLocked reports whether a deadline has passed. If not, expire runs again by then.
+// passedLocked reports whether a deadline has passed. If it has not, passedLocked makes sure that expire runs again at
+// that deadline or earlier.
 func (d *sender) passedLocked(deadline time.Time) bool {
 	if time.Until(deadline) <= 0 {
 		return true

@@ -8,14 +8,16 @@ import (
 
 // asideRequests are the requests of a pipe that its sequencer has set aside. The sender's mutex guards them.
 //
-// They have a limit of their own, or else a bulk load of archived keys would take all room from the other sessions.
+// These requests have their own limit in bytes. Otherwise a bulk load of archived keys would use up the sender's
+// limit, and block the other sessions.
 type asideRequests struct {
 	byTicket map[uint64]*request
 	sessions map[*Session]int // the number of requests that each session has aside
 	bytes    int
 }
 
-// asideFactor is how many times Config.PipeBytes may be aside before all sessions wait.
+// asideFactor limits the bytes that may be aside, as a multiple of Config.PipeBytes. Beyond that limit, all sessions
+// wait.
 const asideFactor = 4
 
 func (a *asideRequests) hasRoom(s *Session, limit int) bool {

@@ -53,7 +53,7 @@ type sequencer struct {
 	// sendersVersion is the newest catalog version that a request has carried; see versions.compare.
 	sendersVersion replication.EntryID
 
-	// These fields tell the goroutine keep that the lease is still needed.
+	// These fields tell the goroutine that runs the method keep that the lease is still needed.
 	deciding atomic.Bool   // the goroutine has a batch or jobs aside, or its Dispatcher has timers
 	worked   atomic.Bool   // the goroutine has had a batch since keep last looked
 	stirred  chan struct{} // signals that worked was set
@@ -171,7 +171,7 @@ func (q *sequencer) beginDeciding() {
 	q.stir()
 }
 
-// stir tells the goroutine keep that the lease is still needed.
+// stir tells the goroutine that runs the method keep that the lease is still needed.
 func (q *sequencer) stir() {
 	if !q.worked.Swap(true) {
 		signal(q.stirred)
@@ -314,8 +314,9 @@ func (q *sequencer) decide(j *job) error {
 		q.maybeAnswerEarly(j, &d.answer)
 		return nil
 	}
-	// With First, the engine refuses every append after one that it has refused. The sender enforces a short timeout
-	// by itself. If the append timed out here, the claim would end for all sessions.
+	// Setting First makes the engine refuse all later appends once it has refused one. The append's timeout is at
+	// least timeoutDefault, because a timeout here would end the claim for all sessions. The sender enforces a shorter
+	// timeout by itself.
 	req := engine.AppendRequest{Payloads: rows, First: q.next, Timeout: max(j.Timeout, timeoutDefault), Pause: j.Pause}
 	if err := q.claim.Append(q.ctx, req, q.flight.callback()); err != nil {
 		return q.flight.rollBack(err)

@@ -35,7 +35,7 @@ type Config struct {
 	// WorkBytes limits the memory for the keys of all large batches that are being decided; 0 is 128 MiB.
 	WorkBytes int
 	IdleAfter time.Duration // a sequencer without requests or steady reads ends after this time; 0 is 30 s
-	Steady    Steady        // zero is 16 times, for half a second
+	Steady    Steady        // when a sequencer moves; the zero value means 16 events over half a second
 }
 
 // Peers opens pipes to other nodes, where they are passed to Service.Serve.
@@ -93,7 +93,8 @@ func Open(cfg Config) *Service {
 	return s
 }
 
-// reviewPause is how long followCatalog rests after a pass, for each sequencer that it has reviewed.
+// reviewPause is how long followCatalog pauses after a pass. It is multiplied by the number of sequencers that the
+// pass has reviewed.
 const reviewPause = 10 * time.Microsecond
 
 // followCatalog stops the sequencers that a change of the catalog has made ineligible. If each of them watched the
@@ -128,7 +129,8 @@ func (s *Service) Close() {
 	s.running.Wait()
 }
 
-// enter makes Close wait for a call of running.Done. It returns false if Close has begun.
+// enter registers work that Close has to wait for. The caller must call s.running.Done when the work ends. enter
+// returns false if Close has begun.
 func (s *Service) enter() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

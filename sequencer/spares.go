@@ -5,8 +5,9 @@ import (
 	"sync"
 )
 
-// spares lends slices to the sequencers and pipes of all streams. If each of those reused a slice of its own, thousands of
-// streams would keep the largest one that they have ever needed. The garbage collector takes the spares that nobody uses.
+// spares lends slices to the sequencers and pipes of all streams. If each sequencer and pipe reused a slice of its
+// own, each of thousands of streams would keep the largest slice that it has ever needed. The garbage collector frees
+// the spare slices that nobody uses.
 type spares[T any] struct{ pool sync.Pool }
 
 var (

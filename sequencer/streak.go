@@ -2,7 +2,8 @@ package sequencer
 
 import "time"
 
-// Steady says how many reads or appends it takes to move a sequencer, and for how long they have to go on.
+// Steady says how many reads or appends are needed to move a sequencer to another node, and for how long those reads
+// or appends must go on.
 type Steady struct {
 	Count int
 	For   time.Duration

@@ -17,7 +17,8 @@ func (q *sequencer) confirmTrim(ctx context.Context, first replication.EntryID) 
 	return q.service.cfg.Engine.Ends.ConfirmTrim(ctx, engine.Target{Stream: q.stream, Config: q.desc.Config}, first)
 }
 
-// unlessTrimmed returns the error of a descending scan, or nil if the scan has reached the new beginning of the stream.
+// unlessTrimmed filters the error of a descending scan. If the scan has only run into the trimmed part of the stream,
+// unlessTrimmed returns nil once that trim is confirmed. It returns any other error unchanged.
 func (q *sequencer) unlessTrimmed(ctx context.Context, err error) error {
 	if engine.KindOf(err) != engine.KindTrimmed {
 		return err

@@ -24,7 +24,8 @@ type versions struct {
 	rows []parsed // the parsed keys of all jobs of the current batch
 	undo []change // the changes that the current job has made to the caches
 
-	// Small requests share blocks of memory. A block must have no pointers, or it would keep the rows of earlier requests.
+	// The copies that small requests need are cut from shared blocks of memory. A block must contain no pointers, or
+	// it would keep the rows of earlier requests from being collected.
 	freeBytes    []byte
 	freeVersions []int64
 }
@@ -49,8 +50,8 @@ func (v *versions) close() {
 	v.caches.close()
 }
 
-// load parses a batch, and brings all its values into the caches, usually with one look-up for each key. Those that
-// need the archive stay unknown. After an error, v must not be used again.
+// load parses a batch, and brings all its key values into the caches, usually with one look-up for each key. A value
+// whose look-up needs the archive stays unknown. After an error, v must not be used again.
 func (v *versions) load(ctx context.Context, batch []job) error {
 	q := v.sequencer
 	values := v.caches.beginBatch(ctx, batch)
@@ -119,8 +120,8 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 			return nil, err
 		}
 		j.DryRun = j.DryRun || (j.MustCompare && result.Unchecked)
-		// Reject a partial retry, with two exceptions. A unique key identifies its row, so the repeated row is a true
-		// retry. And after a trim, some rows of a true retry may look new.
+		// Reject a partial retry, with two exceptions. First, a unique key identifies its row, so a repeated row is
+		// then a true retry. Second, after a trim some rows of a true retry may look new.
 		if wrong == nil && len(accepted) > 0 && !v.keys[0].unique && !result.Unchecked {
 			wrong = v.partialRetry(j, repeated)
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Witness names a row of a request that no other request has, because a value was generated for it. So the log can
-// show that the request was appended (S15). The zero Witness names no row.
+// Witness names a row that occurs in only one request, because one of the row's values was generated for that request.
+// Finding the row in the log thus shows that the request was appended (S15). The zero Witness names no row.
 type Witness struct {
 	Row   int // an index of Request.Rows
 	Value Generated
@@ -74,7 +74,8 @@ func (c *recognizer) visit(e *replication.Entry, sum uint64) {
 }
 
 // ownGroups returns the results of the requests whose witnesses prove that they were appended. It refreshes the
-// catalog after the entries were read, so that the catalog has every setval that preceded the draws of their numbers.
+// catalog after the entries have been read. The catalog then shows every setval that could have caused a witness's
+// number to be drawn twice.
 func (s search) ownGroups(ctx context.Context, c *recognizer, sentAfter map[*request]replication.EntryID) (map[*request]Result, error) {
 	if len(c.groups) == 0 {
 		return nil, nil

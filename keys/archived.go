@@ -23,7 +23,8 @@ func (x *Index) lastEvicted(id replication.StreamID) replication.EntryID {
 	return min(archived, max(local.First, 1)-1)
 }
 
-// readEvicted reads the next candidates, which are evicted, from the archive into s.received.
+// readEvicted reads the next candidates from the archive into s.received. Those candidates must have been evicted from
+// the replica.
 func (s *scanner) readEvicted(ctx context.Context) error {
 	ids := s.candidates
 	if s.order != descending {
@@ -53,7 +54,7 @@ func (s *scanner) readEvicted(ctx context.Context) error {
 
 // ReadNewest returns the newest entry of each key within bounds, using only this node's index. It may leave out any
 // key, and fails with KindTrimmed after a trim. A descending look-up would find all keys, but on its way to the last
-// of them it would also read the older entries of the others.
+// key it would also read the older entries of the keys that it has already found.
 func (x *Index) ReadNewest(ctx context.Context, req Request, bounds engine.Bounds) engine.Scanner {
 	req.From, req.Descending = bounds.First, true
 	s := x.newScanner(req, req.within(bounds))

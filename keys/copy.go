@@ -45,9 +45,9 @@ func codeFileRequest(c *rpc.Coder, r *fileRequest) {
 	rpc.Text(c, &r.Name)
 }
 
-// copySegment copies the segment that covers entry next from another member, and reports whether it has succeeded. The
-// copy transfers a few bytes for each entry, where building the segment would read the entries themselves. The copy is
-// checked when it is used, like any other file.
+// copySegment copies a segment from another member, and reports whether it has succeeded. The parameter next is an
+// entry that the segment must cover. The copy transfers a few bytes for each entry, whereas building the segment would
+// read the entries themselves. The copy is checked when it is used, like any other file.
 func (s *stream) copySegment(ctx context.Context, next replication.EntryID) bool {
 	x, list := s.index, s.list()
 	d, _ := x.catalog.Snapshot().StreamByID(s.id)

@@ -19,7 +19,7 @@ type Definition struct {
 	Summarized  int // as in segment.Segment
 	// Sorted gives each segment a sorted list of its ranks. It needs summaries too.
 	Sorted bool
-	// NewEvaluator returns an evaluator for one goroutine. It is not used again once ctx has ended.
+	// NewEvaluator returns an evaluator for one goroutine. The evaluator is not used again once ctx has ended.
 	NewEvaluator func(ctx context.Context) Evaluator
 	// Plain says that an evaluation only decodes columns. It is then cheap enough for a look-up to evaluate the
 	// newest entries itself (newest.go).
@@ -32,14 +32,14 @@ type Definition struct {
 	column int // the key's column; 0 for other indexes
 }
 
-// Evaluator computes what an index keeps of an entry, and stores that in v, which is zero at first. It must not
-// retain the entry.
+// Evaluator computes what an index keeps of an entry, and stores the result in v, which is zero before the call. An
+// Evaluator must not retain the entry.
 type Evaluator func(e *replication.Entry, v *segment.Value)
 
 // Definer returns the definitions of a stream's indexes.
 type Definer func(state.Desc) []Definition
 
-// Define starts building the indexes other than those of keys. Calls after the first have no effect.
+// Define starts building the indexes that do not belong to keys. Only the first call has an effect.
 func (x *Index) Define(define Definer) {
 	x.defined.Do(func() {
 		x.running.Go(func() { x.others.run(x.catalog.Snapshot, define, othersPause) })

@@ -28,7 +28,8 @@ func (x *Index) Estimate(ctx context.Context, req Request, bounds engine.Bounds)
 	return int64(float64(found) * float64(s.rest.len()) / float64(max(s.order.upTo(s.rest, s.planned).len(), 1)))
 }
 
-// askForRuns asks a member to plan the first part, and uses that plan instead of the local one if the member answers.
+// askForRuns asks a member to plan the first part of the look-up. If the member answers, its plan replaces the local
+// one.
 func (s *scanner) askForRuns(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, estimateTime)
 	defer cancel()

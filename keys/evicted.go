@@ -23,7 +23,8 @@ const (
 	fetchTimeout = 5 * time.Minute
 )
 
-// fetch starts a goroutine that indexes the evicted entries in next. first is the lowest entry that the stream keeps.
+// fetch starts a goroutine that indexes the evicted entries in the span next. The parameter first is the lowest entry
+// that the stream keeps.
 func (s *stream) fetch(next span, first replication.EntryID) {
 	x, b := s.index, s.builder()
 	s.fetching.Store(true)

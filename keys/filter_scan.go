@@ -10,7 +10,7 @@ import (
 
 // filtering is the state of a look-up with a Filter.
 type filtering struct {
-	runs []span // the remaining runs of the current part, in reading order; they follow the candidates
+	runs []span // the remaining runs of the current part, in reading order; they are read after the candidates
 	// most is about how many runs a part may have. It starts small, since the reader may need only a few entries.
 	most int
 	// stride is how many candidates a part may have, if the request has a Cutoff; otherwise 0. Short parts let the
@@ -45,7 +45,8 @@ func (s *scanner) planFiltered(ctx context.Context) error {
 	return nil
 }
 
-// nextStride doubles the stride, so that a cutoff which leaves out little is not asked often.
+// nextStride returns the stride of the next part. The stride doubles from part to part, so that a Cutoff which
+// excludes few entries is not called often.
 func (s *scanner) nextStride() int {
 	if few := s.req.CutoffAfter; s.stride == 0 && few > 0 {
 		return min(few, s.usualStride())

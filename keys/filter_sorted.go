@@ -10,10 +10,11 @@ const recordsPerEntry = 16
 
 // appendSorted is appendRanked for a segment with a sorted list.
 //
-// The list names exactly the entries of the range, but in the order of their values, and a look-up needs them in the order
-// of the log. So each part of the look-up has to read all records of the range again, and each listed entry has to be
-// picked. The summaries cost almost nothing, but leave whole runs to scan: few if the values follow the log, and all if
-// they are scattered. appendSorted takes the cheaper way, so a range never costs much more than a scan.
+// The list names exactly the entries of the range, but in the order of their values, and a look-up needs them in the
+// order of the log. So each part of the look-up has to read all records of the range again, and each listed entry has
+// to be picked. The summaries cost almost nothing to read, but they leave whole runs to scan. Those runs are few if
+// the values rise or fall along the log, and cover the whole segment if the values are scattered. appendSorted takes
+// the cheaper way, so a range never costs much more than a scan.
 func (q *sifting) appendSorted(found []span, r *segment.Reader, wanted segment.Range, among span) []span {
 	if wanted.Null {
 		found = q.appendHashed(found, r, []segment.Hash{segment.NullHash}, among)
@@ -42,7 +43,8 @@ func (q *sifting) appendSorted(found []span, r *segment.Reader, wanted segment.R
 	return appendSingles(found, listed.ids)
 }
 
-// summariesLeave reports whether more than so many entries lie in runs whose summaries overlap a range.
+// summariesLeave reports whether the summaries would leave more than the given number of entries to scan. It counts
+// the entries of the runs whose summaries overlap the wanted range.
 func summariesLeave(r *segment.Reader, wanted segment.Range, among span, entries int) bool {
 	if among.len() <= entries {
 		return false

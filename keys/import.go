@@ -59,7 +59,8 @@ func (all Import) SkipLost(end replication.Position) {
 	}
 }
 
-// Flush writes the segments for the entries so far. Call it before the stream gets its name, and not afterwards.
+// Flush writes the segments for the entries that have been added so far. Call it before the restore gives the stream
+// its name, and never afterwards.
 func (all Import) Flush() {
 	for _, k := range all {
 		k.flush()

@@ -154,7 +154,7 @@ type Progress struct {
 	Trimmed  uint64 // about how many of Bytes are for trimmed entries, in a file that is still needed
 	Evicted  uint64 // about how many of Bytes are for entries that are only in the archive
 	Failed   int    // entries whose value could not be computed
-	Obstacle string // why the last attempt to extend the index has failed, or ""
+	Obstacle string // why the last attempt to extend the index has failed; "" if it has succeeded
 }
 
 // bytesBefore estimates how many bytes of a segment are for the entries below id.

@@ -21,7 +21,7 @@ func (x *Index) lost(id replication.StreamID) state.LostRanges {
 	return d.Lost()
 }
 
-// writeBlind adds a blind segment for the entries from first up to last.
+// writeBlind adds a blind segment that begins at the entry first, and ends at the position last.
 func (s *stream) writeBlind(first replication.EntryID, last replication.Position) error {
 	draft := segment.NewDraft(s.begin(first), 0)
 	draft.Last, draft.Blind = last, true

@@ -51,8 +51,9 @@ type window struct {
 
 var noWindow = window{covered: span{1, 0}}
 
-// window returns the values of the last committed entries. The result may be empty, or not overlap wanted. indexed is
-// the range that the segments cover. window never waits for another look-up, and never fails.
+// window returns the values of the last committed entries. The result may be empty, or may not overlap the span
+// wanted. The parameter indexed is the range that the segments cover. The method never waits for another look-up, and
+// never fails.
 func (s *stream) window(ctx context.Context, req *engine.ReadRequest, indexed, wanted span) window {
 	d := s.plain.Load()
 	replica, hosted := s.index.cfg.Engine.Progress(s.id)
@@ -60,7 +61,8 @@ func (s *stream) window(ctx context.Context, req *engine.ReadRequest, indexed, w
 		return noWindow
 	}
 	edition, commit := replica.Edition(), replica.Commit()
-	// A summary cannot tell which of its entries are the latest rows, so the window includes the last summary's entries.
+	// A summary cannot tell which of its entries hold the latest rows. So the window also covers the entries of the
+	// last summary, although they are in a segment.
 	low := min(indexed.high, commit-min(commit, replication.EntryID(d.Summarized))) + 1
 	needed := span{max(low, replica.First()), commit}
 	if wanted.within(needed).empty() || needed.len() > newestBatches*s.index.cfg.Batch {
@@ -80,7 +82,8 @@ func (s *stream) window(ctx context.Context, req *engine.ReadRequest, indexed, w
 	if evaluate == nil {
 		evaluate = d.NewEvaluator(s.index.closing)
 	}
-	// Follow keeps the picker from yielding to appends, which would make all other look-ups scan meanwhile.
+	// Setting Follow keeps the picker from yielding to appends. While the picker yielded, all other look-ups would
+	// have to scan.
 	picker := engine.NewPicker(s.index.cfg.Engine, engine.ReadRequest{Stream: s.id, Memory: req.Memory, Follow: true})
 	w.extend(ctx, &picker, evaluate, commit, d.Summarized > 0)
 	n.evaluator.Put(&evaluate)
@@ -88,7 +91,8 @@ func (s *stream) window(ctx context.Context, req *engine.ReadRequest, indexed, w
 	return w
 }
 
-// windowBytes is the most memory that a window of so many entries takes, since append may double its arrays.
+// windowBytes returns the most memory that a window with the given number of entries can take. It allows for append
+// having doubled the window's arrays.
 func windowBytes(entries int, d *Definition) int64 {
 	each := unsafe.Sizeof(noHash)
 	if d.Summarized > 0 {
@@ -137,8 +141,8 @@ func (n *newest) from(edition node.Edition, low replication.EntryID) window {
 	return window{edition, span{low, w.covered.high}, w.hashes[old:], w.values[min(old, len(w.values)):]}
 }
 
-// extend adds the entries up to the entry to. An entry that the picker cannot read is recorded as failed, which makes
-// it a candidate of every look-up.
+// extend adds entries to the window, up to the id that the parameter to gives. An entry that the picker cannot read is
+// recorded as failed, which makes it a candidate of every look-up.
 func (w *window) extend(ctx context.Context, picker *engine.Picker, evaluate Evaluator, to replication.EntryID, ranks bool) {
 	var ids []replication.EntryID
 	for id := w.covered.high + 1; id <= to; id++ {
@@ -172,8 +176,8 @@ func (w *window) add(v *segment.Value, ranks bool) {
 	}
 }
 
-// appendHashed appends the entries within among that may have one of the hashes, in ascending order. hashes should be
-// short.
+// appendHashed appends to ids the entries that may have one of the hashes, in ascending order. It considers only the
+// entries in the span among. The list of hashes should be short.
 func (w *window) appendHashed(ids []replication.EntryID, hashes []segment.Hash, among span) []replication.EntryID {
 	for i, h := range w.hashes[among.low-w.covered.low:][:among.len()] {
 		if h == segment.FailedHash || slices.Contains(hashes, h) {
@@ -188,7 +192,7 @@ func (w *window) answers(f *Filter) bool {
 	return !w.covered.empty() && (f.Kind == Equal || len(w.values) > 0)
 }
 
-// find returns the candidates of a filter of the kind Equal or Within. among must lie within the window.
+// find returns the candidates of a filter of the kind Equal or Within. The span among must lie within the window.
 func (w *window) find(f *Filter, among span) (found []span) {
 	if among.empty() {
 		return nil

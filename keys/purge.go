@@ -59,8 +59,8 @@ func (x *Index) all() (list []*stream) {
 	return list
 }
 
-// purge cuts the first segment if Purge has asked for that. The caller has removed the segments that end before the
-// entry oldest, and no segment that is built later begins before that entry.
+// purge cuts the first segment if Purge has asked for that. The parameter oldest is the lowest entry that is still
+// needed: the caller has removed the segments that end before it, and no future segment begins before it.
 func (s *stream) purge(oldest replication.EntryID) error {
 	first := min(oldest, replication.EntryID(s.purgeBelow.Load()))
 	if list := s.list(); len(list) > 0 && list[0].First() < first && !list[0].Blind {

@@ -11,7 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// First names the entries with the first values of a sorted index.
+// First identifies the Count entries that come first when entries are ordered by the values of a sorted index. Their
+// reach is the range of values from the start of that order up to the value of the last of these entries.
 type First struct {
 	Index      segment.Fingerprint
 	Count      int
@@ -20,27 +21,31 @@ type First struct {
 }
 
 const (
-	// reachShare is how many candidates a look-up must have for each entry within a reach. A reader that filters the
-	// entries may try a few reaches in vain, which together must cost less than the look-up that then follows.
+	// reachShare is the least ratio of a look-up's candidates to the entries within a reach at which the reach is
+	// used. A reader that filters the entries may try a few reaches in vain, and those attempts together must cost
+	// less than the full look-up that follows them.
 	reachShare = 64
-	// reachMargin is the same for the records in the look-up's range of values, which may be cheap to scan.
+	// reachMargin is the least ratio of the records in the look-up's range of values to the wanted entries at which a
+	// reach is used. A range with fewer records may be cheap to scan as it is.
 	reachMargin = 4
 )
 
-// reachCall asks a member for a reach. The answer is nil if it has none. A node of release 0.11 refuses the call.
+// reachCall asks a member for a reach. The answer is nil if the member finds no useful reach. A node of release 0.11
+// refuses the call.
 var reachCall = rpc.Declare[reachQuestion, *segment.Range]("index/reach", rpc.JSON, rpc.JSON)
 
-// reachQuestion is what a node needs to know of a look-up to find its reach.
+// reachQuestion holds what a node needs to know about a look-up in order to find a reach for it.
 type reachQuestion struct {
 	First
 	Stream     replication.StreamID
 	From, To   replication.EntryID
-	Range      segment.Range // that the look-up asks of the index
-	Candidates int           // of the look-up
+	Range      segment.Range // the values that the look-up wants from the index
+	Candidates int           // how many candidates the look-up has
 }
 
-// Reach returns the values from the start of an index's order up to about the last of some first entries. It counts the
-// entries that the Filter of req asks of that index. ok is false unless reading the result is much cheaper than the look-up.
+// Reach returns the range of values from the start of an index's order up to about the value of entry number
+// first.Count in that order. It counts only the entries whose values lie in the range that req.Filter requires of that
+// index. ok is false unless reading the entries of the result is much cheaper than the whole look-up.
 //
 // The result is only a guess. The index may lack entries, and the reader may drop some.
 func (x *Index) Reach(ctx context.Context, req Request, bounds engine.Bounds, first First) (_ segment.Range, ok bool) {
@@ -95,7 +100,8 @@ func (x *Index) reach(ctx context.Context, q reachQuestion) *segment.Range {
 		return nil
 	}
 	reach := ranks.reach()
-	// Besides the first entries, a look-up of the reach reads their ties, and whatever the index cannot rule out.
+	// Besides the wanted entries, a look-up of the reach reads the entries that tie with them, and all entries that
+	// the index cannot rule out.
 	wanted, entries := q.Range.Intersect(reach), max(ascending.after(among, lastOf(list).ID).len()-x.cfg.Batch, 0)
 	count := func(r *segment.Reader, seg segment.Segment, some span) bool {
 		begin, end := r.Locate(&wanted)
@@ -112,8 +118,8 @@ func (x *Index) reach(ctx context.Context, q reachQuestion) *segment.Range {
 	return &reach
 }
 
-// searchSorted calls search for each segment with some of the entries among. It reports whether all of those have an intact
-// sorted list, and all calls have returned true.
+// searchSorted calls the function search for each segment that overlaps the span among. It reports whether each of
+// those segments has an intact sorted list, and all calls have returned true.
 func (s *stream) searchSorted(ctx context.Context, segments iter.Seq[segment.Segment], among span,
 	search func(r *segment.Reader, seg segment.Segment, some span) bool) bool {
 	for seg := range segments {
@@ -138,12 +144,13 @@ func (s *stream) searchSorted(ctx context.Context, segments iter.Seq[segment.Seg
 // firstRanks finds the first ranks within a range, over several segments.
 type firstRanks struct {
 	First
-	within  segment.Range  // it shrinks to the reach once records is large enough
+	within  segment.Range  // the range to search; it shrinks to the reach once enough records were found
 	list    []segment.Rank // in the wanted order; at most Count
-	records int            // that were found within the range
+	records int            // how many records were found within the range
 }
 
-// add gives up if most of the segment's first records are of other entries than some, such as trimmed ones.
+// add collects the first ranks of one segment, considering only the entries in the span some. It gives up, and returns
+// false, if it has to pass too many records of entries outside that span, such as trimmed entries.
 func (f *firstRanks) add(r *segment.Reader, _ segment.Segment, some span) bool {
 	begin, end := r.Locate(&f.within)
 	f.records += end - begin
@@ -167,7 +174,7 @@ func (f *firstRanks) add(r *segment.Reader, _ segment.Segment, some span) bool {
 	return true
 }
 
-// merge adds ranks that are in the wanted order.
+// merge merges more ranks into f.list, and keeps the first Count. The new ranks must already be in the wanted order.
 func (f *firstRanks) merge(more []segment.Rank) {
 	if len(more) == 0 {
 		return

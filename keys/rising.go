@@ -8,19 +8,21 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Latest is a claim about an index with ranks: the last Count entries have its greatest values, and each has a greater one
-// than the entry before it. With NoNulls, no entry has a null either.
+// Latest is a claim about an index with ranks. It says that the last Count entries have the greatest values of the
+// index, and that each of these entries has a greater value than the entry before it. With NoNulls, it also says that
+// no entry has a null.
 type Latest struct {
 	Index   segment.Fingerprint
 	Count   int
 	NoNulls bool
 }
 
-// Proves reports whether this node's index shows that a claim holds for the entries within bounds. It usually does for a
-// serial number or a time. The last values come from the window of the newest entries, so Count must be small.
+// Proves reports whether this node's index shows that a claim holds for the entries within bounds. Such a claim
+// usually holds for an index on a serial number or a time. The values of the last entries come from the window in
+// memory (newest.go), so claim.Count must be small.
 func (x *Index) Proves(ctx context.Context, req engine.ReadRequest, bounds engine.Bounds, claim Latest) bool {
 	s := x.readWithin(Request{ReadRequest: req}, bounds)
-	defer Recycle(s) // it has opened nothing
+	defer Recycle(s) // the scanner has opened nothing, so it needs no Close
 	own, _, indexed := s.segmentsOf(claim.Index, 0)
 	if own == nil || claim.Count < 1 || claim.Count > s.rest.len() {
 		return false
@@ -30,7 +32,7 @@ func (x *Index) Proves(ctx context.Context, req engine.ReadRequest, bounds engin
 	if len(w.values) == 0 || latest.within(w.covered) != latest {
 		return false
 	}
-	// A lesser rank proves a lesser value. An equal one proves nothing.
+	// A lower rank proves that a value is lower. Equal ranks prove nothing, since different values may share a rank.
 	notLess := Filter{Kind: Within, Index: claim.Index, Range: segment.Range{High: segment.MaxRank, Null: claim.NoNulls}}
 	for id := latest.high; id >= latest.low; id-- {
 		v := &w.values[id-w.covered.low]

@@ -46,7 +46,7 @@ func (d direction) segments(list []segment.Segment) iter.Seq[segment.Segment] {
 	}
 }
 
-// start returns the entry of s that is read first, and end the last.
+// start returns the entry of s that is read first. The method end returns the entry that is read last.
 func (d direction) start(s span) replication.EntryID {
 	if d == descending {
 		return s.high
@@ -56,7 +56,7 @@ func (d direction) start(s span) replication.EntryID {
 
 func (d direction) end(s span) replication.EntryID { return (!d).start(s) }
 
-// upTo returns the part of s up to and including id, in reading order. after returns the rest of s.
+// upTo returns the part of s up to and including id, in reading order. The method after returns the rest of s.
 func (d direction) upTo(s span, id replication.EntryID) span {
 	if d == descending {
 		return span{max(s.low, id), s.high}
@@ -87,7 +87,8 @@ type search struct {
 	hashes []segment.Hash // ascending
 	order  direction
 	most   int
-	// ids are all candidates in part, in reading order. part is shortened as necessary to limit their number to most.
+	// ids lists all candidates within the span part, in reading order. The search shortens part as far as necessary to
+	// keep the number of ids within the limit in the field most.
 	part span
 	ids  []replication.EntryID
 }
@@ -131,13 +132,14 @@ func (s *stream) findVerified(list []segment.Segment, q *search) error {
 type comparison struct {
 	replica *node.Progress
 	entry   replication.Position
-	// recovered is the last recovery of which the node had heard. If there has been none, evictedPosition does not
-	// check the entry.
+	// recovered is the last recovery that the node knew of at the time of the comparison. If the stream has never been
+	// recovered, evictedPosition does not check the entry.
 	recovered replication.ConfigNumber
 }
 
-// verify checks that a segment was made from the entries that the stream has now. Because of the chain, that also
-// verifies all earlier segments. It discards a segment that fails the check.
+// verify checks that a segment was made from the entries that the stream has now. The chain of the segment's last
+// entry covers the whole log before it, so the check also verifies all earlier segments. verify discards a segment
+// that fails the check.
 func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
 	cfg := &s.index.cfg
 	replica, hosted := cfg.Engine.Progress(s.id)
@@ -165,7 +167,7 @@ func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
 	return nil
 }
 
-// in adds the candidates from one segment to q.
+// The method in adds the candidates from one segment to q.
 func (q *search) in(x *Index, seg segment.Segment) error {
 	covered := span{seg.First(), seg.Last.ID}
 	if q.part.within(covered).empty() {

@@ -28,8 +28,8 @@ type History struct {
 // Bracket is the range of entries in which a version of a key lies. The key has at most Near entries in
 // After+1..Through.
 type Bracket struct {
-	// After is an entry up to which the key has at least one version, but none above the version that was sought. It
-	// is 0 if no such entry was found.
+	// After is an entry such that the key has at least one version up to that entry, and none of those versions is
+	// above the sought one. It is 0 if no such entry was found.
 	After replication.EntryID
 	// Through is an entry after which the key has only later versions than the one that was sought. It may be below
 	// the stream's first entry.
@@ -40,7 +40,8 @@ type Bracket struct {
 // enough for a short history.
 func (x *Index) Seek(ctx context.Context, h History, version int64, within engine.Bounds) (Bracket, error) {
 	found := Bracket{Through: within.Commit}
-	// below and above are the nearest known versions on either side of the remaining entries.
+	// The variables below and above hold the nearest known versions before and after the entries that remain to be
+	// searched.
 	below, above := int64(0), int64(math.MaxInt64)
 	left := span{max(within.First, 1), within.Commit}
 	near := int64(Near)

@@ -20,12 +20,13 @@ type Topic struct {
 type Request struct {
 	Topic
 	Keys [][]byte // the wanted keys, as rows store them
-	// Last is the entry at which the follower ends, or 0. That entry is reported whatever its key is.
+	// Last is the last entry that the follower wants, or 0 for no limit. The subscription reports that entry even if
+	// it has none of the Keys.
 	Last replication.EntryID
 	// Queue is how many ids may wait for the follower.
 	Queue int
-	// Open is called if the topic has no reader. It returns a scan that follows the stream from the entry after its
-	// Commit, and must not wait.
+	// Open is called if the topic has no reader yet. It must not wait. It returns a scan that follows the stream,
+	// beginning after the entry that the scan's Commit reports.
 	Open func() engine.Scanner
 }
 

@@ -31,7 +31,7 @@ func (c Blocks) slot(s *Segment, number int) *atomic.Pointer[keptBlock] {
 		scatter        = 0x9e3779b1
 		entriesPerSlot = blockRecords - 8 // leaves room for the upper levels
 		small          = 16 * blockRecords
-		sortedFactor   = 6 // a sorted list makes a file at most so many times as large
+		sortedFactor   = 6 // a sorted list multiplies the size of a file by at most this factor
 	)
 	start := uint64(s.After.ID) / entriesPerSlot
 	if s.IsSorted() {

@@ -11,8 +11,9 @@ import (
 // anyValue is a summary that rules nothing out.
 var anyValue = summary{values: intervals{list: [MaxGaps + 2]interval{{high: MaxRank}}, count: 1}, null: true}
 
-// Cut writes a new segment with the part of whole from the entry first on. first must lie within whole. The new file
-// has no hash and no value of an earlier entry. Cut reads no entries, since they may be archived or abandoned.
+// Cut writes a new segment that is a suffix of the segment whole. The suffix begins at the entry first, which must lie
+// within whole. The new file has no hash and no value of an earlier entry. Cut reads no entries, since they may be
+// archived or abandoned.
 func Cut(ctx context.Context, dir Dir, whole Segment, first replication.EntryID) (rest Segment, err error) {
 	r, err := Open(dir, whole)
 	if err != nil {
@@ -21,7 +22,7 @@ func Cut(ctx context.Context, dir Dir, whole Segment, first replication.EntryID)
 	defer func() { err = errors.Join(r.Close(), err) }()
 	rest = whole
 	rest.After, rest.Records, rest.Failures = replication.Position{ID: first - 1}, 0, Failures{}
-	if whole.Index != Key { // count first: the file's name has these counts, and seeds the checksums
+	if whole.Index != Key { // count before writing: the file's name contains the counts, and seeds the checksums
 		err := r.recordsFrom(ctx, first, func(record uint64) {
 			rest.Records++
 			if offset := record % MaxEntries; whole.Failures.Count > 0 && Hash(record-offset) == FailedHash {
@@ -50,7 +51,8 @@ func Cut(ctx context.Context, dir Dir, whole Segment, first replication.EntryID)
 	})
 }
 
-// recordsFrom yields the records of the entries from first on, in order, with offsets that count from first.
+// recordsFrom yields, in order, the records of all entries whose id is at least first. Their offsets are relative to
+// first.
 func (r *Reader) recordsFrom(ctx context.Context, first replication.EntryID, yield func(record uint64)) error {
 	shift := uint64(first - r.segment.First())
 	for i := range r.segment.records() {

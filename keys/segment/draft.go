@@ -12,10 +12,12 @@ type Value struct {
 	Failed  bool // the value could not be computed, so the entry is a candidate of every search
 }
 
-// FailedHash is the hash under which failed entries are recorded. A value that happens to have it does no harm.
+// FailedHash is the hash under which failed entries are recorded. If a real value happens to have the same hash,
+// searches only get additional candidates.
 const FailedHash Hash = 0
 
-// NullHash is the hash under which a segment with a sorted list records its nulls. A value may have it too.
+// NullHash is the hash under which a segment with a sorted list records its nulls. A real value may happen to have the
+// same hash.
 const NullHash Hash = 1 << offsetBits
 
 // Draft is a segment in memory, to which entries are added.
@@ -26,8 +28,8 @@ type Draft struct {
 	ranks     rankList
 }
 
-// NewDraft returns a draft without entries, with room for so many records. If s has a sorted list, its Width grows
-// with the ranks that are added.
+// NewDraft returns an empty draft with room for the given number of records. If s has a sorted list, the draft's Width
+// grows with the ranks that are added.
 func NewDraft(s Segment, records int) *Draft {
 	s.Last = s.After
 	d := &Draft{Segment: s, records: make([]Hash, 0, records)}

@@ -6,8 +6,8 @@ import (
 	"math/bits"
 )
 
-// Rank stands for a value in comparisons: a greater value never has a lower rank, and equal values have the same.
-// Different values may share a rank too. The first word counts most.
+// Rank stands for a value in comparisons: a greater value never has a lower rank, and equal values have the same rank.
+// Different values may share a rank too. The first word is the most significant.
 type Rank [4]uint64
 
 // RankBytes is the size of a rank.
@@ -72,7 +72,8 @@ func (r *Rank) width() int {
 	return 0
 }
 
-// Range is the values with the ranks Low..High, none if Low is above High, and perhaps null.
+// Range is the set of values whose ranks lie between Low and High, inclusive. If Low is above High, it has no such
+// values. It also includes null if Null is set.
 type Range struct {
 	Low, High Rank
 	Null      bool
@@ -83,7 +84,7 @@ func Above(r Rank) Range {
 	if r == MaxRank {
 		return Range{Low: MaxRank}
 	}
-	return Range{Low: r.minus(&MaxRank), High: MaxRank} // MaxRank is -1
+	return Range{Low: r.minus(&MaxRank), High: MaxRank} // subtracting MaxRank wraps around, and so adds 1
 }
 
 // Below returns the range of the ranks that are less than r.

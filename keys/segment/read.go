@@ -103,8 +103,9 @@ func (r *Reader) Close() error {
 	return &DamagedError{r.segment, err}
 }
 
-// Append appends to ids the entries from..to whose keys have the hash h, in ascending order. It appends no more than
-// most entries: the first ones, or the last ones if last is set. from and to must lie in the segment.
+// Append appends to ids the entries whose keys have the hash h, in ascending order. It considers only the range
+// from..to, which must lie in the segment. The parameter most limits the number of entries. If there are more, Append
+// takes the first ones, or the last ones if last is set.
 func (r *Reader) Append(ids []replication.EntryID, h Hash, from, to replication.EntryID,
 	most int, last bool) []replication.EntryID {
 	first := r.segment.First()
@@ -119,7 +120,8 @@ func (r *Reader) Append(ids []replication.EntryID, h Hash, from, to replication.
 	return ids
 }
 
-// Count returns how many of the entries from..to have the hash h, and the first and the last of them.
+// Count returns how many entries in the range from..to have the hash h. It also returns the first and the last such
+// entry.
 func (r *Reader) Count(h Hash, from, to replication.EntryID) (count int, first, last replication.EntryID) {
 	base := r.segment.First()
 	begin := r.search(func(record uint64) bool { return record >= uint64(h)|uint64(from-base) })

@@ -34,7 +34,7 @@ import (
 
 const (
 	offsetBits = 24
-	// MaxEntries is the most that one segment can cover.
+	// MaxEntries is the greatest number of entries that one segment can cover.
 	MaxEntries = 1 << offsetBits
 
 	blockBytes   = 4096
@@ -88,11 +88,12 @@ type Segment struct {
 	// blind segment has an empty file, and is never merged.
 	Blind bool
 
-	// These are zero for the key, which has a record for each entry, and nothing else.
+	// These fields are zero in the index of the stream's key, which has one record for each entry, and no other
+	// sections.
 	Records    int
 	Failures   Failures
 	Summarized int // how many entries a summary covers; 0 if there are no summaries
-	Gaps       int // that a summary may have, up to MaxGaps. Release 0.7 knows only files with 0
+	Gaps       int // how many gaps a summary may have, up to MaxGaps; release 0.7 knows only 0
 	Ranked     int // the records of the sorted list
 	Width      int // the bytes of a rank in such a record; 0 if there is no sorted list
 }
@@ -102,9 +103,9 @@ func (s Segment) IsSorted() bool { return s.Width > 0 }
 
 const (
 	nameFormat   = "%d-%d-%d-%016x-%d-%016x.v1"
-	indexFormat  = "-%016x-%d-%d-%x-%d" // follows, unless the index is the key's
-	gapsFormat   = "-%d"                // follows that, unless it is 0
-	sortedFormat = "-%d-%d"             // follows that, if there is a sorted list
+	indexFormat  = "-%016x-%d-%d-%x-%d" // follows nameFormat, except in the index of the stream's key
+	gapsFormat   = "-%d"                // follows indexFormat, if there are gaps or a sorted list
+	sortedFormat = "-%d-%d"             // follows gapsFormat, if there is a sorted list
 	blindSuffix  = ".blind"
 )
 
@@ -129,7 +130,8 @@ func (s Segment) Name() string {
 
 // Parse is the inverse of Name.
 func Parse(name string) (s Segment, ok bool) {
-	// The name of a key's file ends early. The comparison below finds all other errors.
+	// Ignore the error, because the name of a key's file lacks the later parts of the format. The comparison below
+	// detects a malformed name.
 	_, _ = fmt.Sscanf(name, nameFormat+indexFormat+gapsFormat+sortedFormat,
 		&s.Stream, &s.Column, &s.After.ID, &s.After.Chain, &s.Last.ID, &s.Last.Chain,
 		&s.Index, &s.Records, &s.Failures.Count, &s.Failures.Sum, &s.Summarized, &s.Gaps, &s.Ranked, &s.Width)

@@ -33,19 +33,19 @@ func (r sortedRecord) offset() int {
 	return int(b[0])<<16 | int(b[1])<<8 | int(b[2])
 }
 
-// set keeps the size of the record. It cuts or pads rank.
+// set writes a rank and an offset into the record. It truncates or pads the rank to fit the record's size.
 func (r sortedRecord) set(rank []byte, offset int) {
 	width := len(r) - offsetBytes
 	clear(r[copy(r[:width], rank):width])
 	r[width], r[width+1], r[width+2] = byte(offset>>16), byte(offset>>8), byte(offset)
 }
 
-// sortedTree is where the blocks of a sorted list are.
+// sortedTree describes where the blocks of a sorted list are in the file.
 type sortedTree struct {
 	recordBytes, perBlock int
-	levels                [maxSortedLevels]struct{ start, records int } // the list itself first
-	height                int                                           // how many of levels exist
-	blocks                int                                           // of all levels
+	levels                [maxSortedLevels]struct{ start, records int } // level 0 is the list itself
+	height                int                                           // how many elements of levels are in use
+	blocks                int                                           // the number of blocks in all levels
 }
 
 // maxSortedLevels is enough for MaxEntries records of the greatest width.
@@ -74,7 +74,7 @@ type sortedWriter struct {
 	size   int    // of a record
 }
 
-// next returns the place of the next record, which the caller has to set.
+// next returns the memory for the next record, which the caller has to fill in.
 func (w *sortedWriter) next() sortedRecord {
 	if w.filled+w.size > 8*blockRecords {
 		w.flush()
@@ -102,7 +102,8 @@ func (w *sortedWriter) finish() {
 	}
 }
 
-// merge writes the records of some sorted lists from entry first on, with offsets that count from first.
+// merge merges the sorted lists of the readers, and writes the result. It leaves out the entries below the parameter
+// first, and makes the offsets relative to first.
 func (w *sortedWriter) merge(ctx context.Context, readers []*Reader, first replication.EntryID) error {
 	var inputs []*sortedInput
 	for _, r := range readers {
@@ -137,13 +138,14 @@ func (w *sortedWriter) merge(ctx context.Context, readers []*Reader, first repli
 // sortedInput is a sorted list that is being merged or cut.
 type sortedInput struct {
 	reader *Reader
-	shift  int          // from its offsets to those of the result
+	shift  int          // converts this list's offsets into those of the result
 	head   sortedRecord // the current record, as the result has it
 	rest   []byte       // the records after head in its block
-	read   int          // how many records it has loaded
+	read   int          // how many records have been loaded
 }
 
-// newSortedInput prepares a list for a result that begins with entry first, and has records of some size.
+// newSortedInput prepares the sorted list of r as an input of a merge. The merge's result begins at the entry first,
+// and its records have the given size.
 func newSortedInput(r *Reader, first replication.EntryID, size int) *sortedInput {
 	return &sortedInput{reader: r, shift: int(r.segment.First()) - int(first), head: make(sortedRecord, size)}
 }
@@ -166,7 +168,8 @@ func (in *sortedInput) advance() bool {
 	return false
 }
 
-// sortedBlock returns the records of a level from index begin on, up to index end or the end of their block.
+// sortedBlock returns consecutive records of one level. They start at the index begin, and stop at the index end, or
+// at the end of the block if that comes first.
 func (r *Reader) sortedBlock(level, begin, end int) []byte {
 	t := &r.sorted
 	b, at := r.load(&r.anyBlock, t.levels[level].start+begin/t.perBlock), begin%t.perBlock
@@ -207,7 +210,8 @@ func (r *Reader) Sorted(i int) (Rank, replication.EntryID) {
 	return record.rank(), r.segment.First() + replication.EntryID(record.offset())
 }
 
-// AppendSorted appends the entries of the records from index begin up to index end, if they are among from..to.
+// AppendSorted appends to ids the entries of the records begin..end-1 of the sorted list. It skips the entries outside
+// the range from..to.
 func (r *Reader) AppendSorted(ids []replication.EntryID, begin, end int, from, to replication.EntryID) []replication.EntryID {
 	first, size := r.segment.First(), r.sorted.recordBytes
 	for begin < end {

@@ -2,15 +2,15 @@ package segment
 
 import "math/bits"
 
-// rankList collects the ranks of a draft, and sorts them. Most ranks have only a first word, so the others are kept apart
-// and take no memory until one of them is not zero.
+// rankList collects the ranks of a draft, and sorts them. In most ranks only the first word is nonzero. So the later
+// words are stored separately, and take no memory until one of them is nonzero.
 type rankList struct {
 	items []rankItem
 	rest  [len(Rank{}) - 1][]uint64 // further words, by the offset of the entry; those beyond the end are zero
 
-	width     int // of the widest rank
+	width     int // the width of the widest rank
 	last      Rank
-	unordered bool // a rank was below the one before
+	unordered bool // some rank was lower than the rank before it
 }
 
 // rankItem is an entry with one word of its rank. That is the first word, except during a sort.
@@ -58,7 +58,8 @@ func (l *rankList) write(w *sortedWriter) {
 	w.finish()
 }
 
-// sort sorts items that have word n of their ranks, and agree in all words before it. It keeps the order of equal ranks.
+// sort sorts items by their ranks. Each item must hold word n of its rank, and all ranks must agree in the earlier
+// words. Items with equal ranks keep their order.
 func (l *rankList) sort(items, spare []rankItem, n int) {
 	sortByWord(items, spare)
 	if 8*(n+1) >= l.width {
@@ -82,8 +83,8 @@ func (l *rankList) sort(items, spare []rankItem, n int) {
 	}
 }
 
-// sortByWord is a stable radix sort that begins with the highest bit in which the words differ. So a common prefix costs
-// nothing, and neither do the low bits of words that their high bits tell apart.
+// sortByWord is a stable radix sort that begins with the highest bit in which the words differ. So a common prefix
+// costs nothing. The low bits cost nothing either if the high bits already tell the words apart.
 func sortByWord(items, spare []rankItem) {
 	const digitBits, fewItems = 8, 32
 	if len(items) <= fewItems {

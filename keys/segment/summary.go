@@ -20,7 +20,8 @@ const (
 	intervalWords = 2 * len(Rank{})
 )
 
-// summaryWords returns the size of a stored summary: Gaps + 1 intervals, of which some may be empty, and its flags.
+// summaryWords returns the number of words in a stored summary. A summary consists of Gaps + 1 intervals, some of
+// which may be empty, and one word of flags.
 func (s Segment) summaryWords() int { return (s.Gaps+1)*intervalWords + 1 }
 
 // summaryStart returns the first word of summary n.
@@ -170,8 +171,9 @@ func (r *Reader) appendSummaries(list []summary) []summary {
 	return list
 }
 
-// Overlapping yields the runs of the entries from..to that may have a value in a range, until yield returns false. It
-// leaves out failed entries. The segment must have summaries, and from and to must lie in it.
+// Overlapping yields the runs of entries that may have a value in the wanted range, until yield returns false. It
+// considers only the entries from..to, which must lie in the segment, and leaves out failed entries. The segment must
+// have summaries.
 func (r *Reader) Overlapping(wanted Range, from, to replication.EntryID, descending bool,
 	yield func(from, to replication.EntryID) bool) {
 	levels, _ := r.segment.summaryLevels()

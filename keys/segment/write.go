@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/internal/turn"
 )
 
-// durableEntries is the number of entries from which a segment's file is synced. A smaller segment is quicker to
-// rebuild than to sync, and its sync would delay those of the store.
+// durableEntries is the least number of entries in a segment whose file is synced. A smaller segment is quicker to
+// rebuild than to sync, and its sync would delay the syncs of the store.
 const durableEntries = 1 << 20
 
 // sortByHash is a radix sort, which is five times as fast as slices.Sort here. It keeps the order of equal hashes.
@@ -117,7 +117,7 @@ type writer struct {
 
 	sorted    sortedWriter // for the sorted list, which precedes the tree
 	summaries []summary    // the first level; they follow the tree
-	gaps      int          // of each
+	gaps      int          // how many gaps each summary may have
 }
 
 // write writes a file with the records that fill adds in ascending order.

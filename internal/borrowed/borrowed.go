@@ -21,7 +21,7 @@ func overwrite(b []byte) {
 	}
 }
 
-// Reuse is buf[:0] for a buffer whose bytes were lent. It ends that loan.
+// Reuse takes the place of buf[:0] for a buffer whose bytes were lent. It ends that loan.
 func Reuse(buf []byte) []byte {
 	if !Checked || len(buf) == 0 {
 		return buf[:0]

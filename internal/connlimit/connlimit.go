@@ -66,7 +66,8 @@ func (l *Listener) Accept() (net.Conn, error) {
 	return conn, nil
 }
 
-// add counts a connection, unless there is no room for it yet. A busy connection is closed only if all are busy.
+// add counts a connection, unless there is no room for it yet. To make room, add closes a busy connection only if all
+// connections are busy.
 func (l *Listener) add(c *counted) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,7 +98,8 @@ func firstToClose(a, b *counted) int {
 // NoteBusy says that a request has begun on a connection.
 func (l *Listener) NoteBusy(remote net.Addr) { l.note(remote, true, grace) }
 
-// NoteIdle says that a connection has had its answer. Its client has to expect that it is closed.
+// NoteIdle says that the request on a connection has been answered. From then on, the client has to expect that the
+// listener closes the connection.
 func (l *Listener) NoteIdle(remote net.Addr) { l.note(remote, false, 0) }
 
 func (l *Listener) note(remote net.Addr, busy bool, safeFor time.Duration) {

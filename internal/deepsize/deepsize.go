@@ -14,7 +14,8 @@ type Rules struct {
 	// Owns reports whether a named struct type belongs to the value. Other struct types are not inspected, so it
 	// is safe if other goroutines are changing them.
 	Owns func(reflect.Type) bool
-	// Opaque has the types that reflection cannot measure. A function gets an address, and returns the bytes behind it.
+	// Opaque has a function for each type that reflection cannot measure. The function gets the address of a value,
+	// and returns how many bytes the value refers to.
 	Opaque map[reflect.Type]func(unsafe.Pointer) int64
 }
 
@@ -45,7 +46,7 @@ func (w *walker) visit(v reflect.Value) bool {
 
 func (w *walker) whole(v reflect.Value) int64 { return int64(v.Type().Size()) + w.behind(v) }
 
-// behind returns the bytes that v refers to, without its own.
+// behind returns the size of the memory that v refers to, not counting v itself.
 func (w *walker) behind(v reflect.Value) (bytes int64) {
 	switch kind := v.Kind(); {
 	case kind == reflect.String:

@@ -1,8 +1,8 @@
 // Package idle lets the garbage collector take buffers that are not in use.
 //
-// Thousands of sessions must not each keep the largest buffer that they have ever needed, and a busy one must not
-// allocate it again and again. A sync.Pool would do both, but would pass one role's data to the session of
-// another.
+// Thousands of sessions must not each keep the largest buffer that they have ever needed, and a busy session must not
+// allocate its buffer again and again. A sync.Pool would meet both needs, but would pass one role's data to the
+// session of another role.
 //
 // It has no tests of its own. To test it: go test ./pgfront/...
 package idle

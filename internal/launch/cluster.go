@@ -22,13 +22,13 @@ type Cluster struct {
 
 // Node is a data directory and its ports. A change of its fields applies to the next Start.
 type Node struct {
-	*Process // the last one that was started, or nil
+	*Process // the process that was started last, or nil
 
 	Name            string
 	SQL, Peer, HTTP string // addresses
 	Data, Log       string // paths
 	Program         string
-	Flags           []string // of walle start, besides the name, the directory and the addresses
+	Flags           []string // flags for walle start, besides the name, the directory and the addresses
 	Env             []string // added to this process's environment
 
 	ports *port.Block
@@ -50,7 +50,8 @@ func (c *Cluster) Add(count int) ([]*Node, error) {
 	return slices.Clone(c.Nodes[len(c.Nodes)-count:]), nil
 }
 
-// Found starts the first nodes, and does not wait until they serve. It calls adjust for each before its start.
+// Found founds a cluster by starting its first nodes, and does not wait until they serve. It calls adjust for each
+// node before it starts that node.
 func (c *Cluster) Found(count int, adjust func(i int, n *Node)) error {
 	nodes, err := c.Add(count)
 	for i, n := range nodes {
@@ -81,7 +82,7 @@ func (c *Cluster) Kill() {
 	}
 }
 
-// FoundFlags returns the flags with which nodes found a cluster.
+// FoundFlags returns the flags with which the given nodes create a new cluster.
 func FoundFlags(nodes []*Node) []string {
 	if len(nodes) == 1 && nodes[0].Name == "n1" {
 		return []string{"--node="} // with --cluster, the node would first wait for the nodes of an existing cluster

@@ -15,7 +15,8 @@ func leash(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &attr
 }
 
-// awaitStopped waits until all threads of a child have stopped, or it has ended. It leaves the child to cmd.Wait.
+// awaitStopped waits until all threads of a child have stopped, or the child has ended. It does not reap the child,
+// which is left to cmd.Wait.
 func awaitStopped(pid int) {
 	const byPID, states = 1, syscall.WSTOPPED | syscall.WEXITED | syscall.WNOWAIT
 	for errno := syscall.EINTR; errno == syscall.EINTR; {

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Files stands for the CA file and the password file of a connection string. libpq reads them for each connection, so a
-// program that runs for months notices when they are replaced. pgx does that only with the client's own certificate.
+// Files stands for the CA file and the password file of a connection string. libpq reads them for each connection, so
+// a program that runs for months notices when they are replaced. pgx rereads only the client's own certificate.
 type Files struct {
 	connString    string
 	password, cas bool // which of them to read again
@@ -56,8 +56,8 @@ func (f Files) Update(cfg *pgconn.Config) {
 	}
 	for _, c := range tlsOf(cfg) {
 		c.RootCAs = source[0].RootCAs
-		// With sslmode=verify-ca, pgx checks the chain in a closure that holds the old CAs, so replace that
-		// closure too. If the program has installed its own function, that has different code, and is kept.
+		// With sslmode=verify-ca, pgx checks the chain in a closure that holds the old CAs, so replace that closure
+		// too. A function that the program has installed itself has different code, and is therefore kept.
 		if check := source[0].VerifyPeerCertificate; sameCode(c.VerifyPeerCertificate, check) {
 			c.VerifyPeerCertificate = check
 		}

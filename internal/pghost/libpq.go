@@ -20,9 +20,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// ParseConfig is pgx.ParseConfig with the rest of libpq's keywords. pgx would send these to the server as
-// settings, which refuses them. The errors that ParseConfig adds quote no value, because a value may be part of a
-// badly quoted password.
+// ParseConfig is like pgx.ParseConfig, but also understands the rest of libpq's keywords. pgx would send those
+// keywords to the server as settings, and the server would refuse them. The errors that ParseConfig adds quote no
+// value, because a value may be part of a badly quoted password.
 func ParseConfig(connString string) (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(connString)
 	if err == nil && cfg.RuntimeParams["hostaddr"] != "" && strings.HasPrefix(cfg.Host, "/") {
@@ -53,7 +53,7 @@ func needsRequireSSL(cfg *pgconn.Config) bool {
 	return demanded && encrypted > 0 && encrypted < len(attemptsOf(cfg))
 }
 
-// with overrides a keyword of a connection string. The value must not contain a quote or a backslash.
+// The function with overrides a keyword of a connection string. The value must not contain a quote or a backslash.
 func with(connString, keyword, value string) string {
 	switch {
 	case !strings.HasPrefix(connString, "postgres://") && !strings.HasPrefix(connString, "postgresql://"):
@@ -83,7 +83,8 @@ var variables = map[string]string{
 	"ssl_min_protocol_version": "PGSSLMINPROTOCOLVERSION", "ssl_max_protocol_version": "PGSSLMAXPROTOCOLVERSION",
 }
 
-// lookUp returns the value of a keyword, or else that of its variable, with the name under which it was found.
+// lookUp returns the value of a keyword, or else the value of the keyword's environment variable. It also returns the
+// name under which it has found the value.
 func (k *keywords) lookUp(keyword string) (name, value string) {
 	value, given := k.RuntimeParams[keyword]
 	delete(k.RuntimeParams, keyword)

@@ -44,7 +44,8 @@ func WithTimeoutCause(parent context.Context, timeout time.Duration, cause error
 	return WithLimit(parent, func() time.Duration { return timeout }, cause)
 }
 
-// WithLimit is WithTimeoutCause for a timeout that may grow meanwhile. limit is asked again when the time is up.
+// WithLimit is like WithTimeoutCause, for a timeout that may grow while the work runs. It calls the function limit
+// again when the time is up.
 func WithLimit(parent context.Context, limit func() time.Duration, cause error) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
 	var (

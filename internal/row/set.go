@@ -1,6 +1,6 @@
 package row
 
-// Set is a set of the fields of a row, with a bit for each. SetOf never returns the zero value.
+// Set is a set of the fields of a row, with one bit for each field. SetOf never returns the zero value.
 type Set string
 
 // SetOf returns the set of some fields, counted from 0.

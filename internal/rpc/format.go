@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/internal/codec"
 )
 
-// Format describes the bytes of a T, for both directions. If c decodes, the function sets *v, which is zero before.
-// If c encodes, the function must not change *v.
+// Format is a function that both encodes and decodes a T. If c decodes, *v is zero before the call, and the function
+// sets it. If c encodes, the function must not change *v.
 //
 // A format that takes "the rest" has no length of its own, so it must come last in its request or answer. Decoded byte
 // slices share the memory of the message.
@@ -78,10 +78,10 @@ func (f Format[T]) recode(b []byte) (value any, encoded []byte, err error) {
 // None is the type of a request or an answer that says nothing. Its format is Empty.
 type None struct{}
 
-// Empty encodes no bytes. It decodes any rest, and ignores it.
+// Empty is the format of None. It encodes no bytes, and when decoding it skips the rest of the message.
 func Empty(c *Coder, _ *None) { c.in.Next(c.Left()) }
 
-// JSON is the rest, as encoding/json writes it.
+// JSON is the format of a value as encoding/json writes it. It takes the rest of the message.
 func JSON[T any](c *Coder, v *T) {
 	if c.decoding {
 		c.Fail(json.Unmarshal(c.in.Next(c.Left()), v))
@@ -146,7 +146,8 @@ func Uvarint[T ~uint64](c *Coder, v *T) {
 	}
 }
 
-// Bytes is the rest, unchanged. If it is the whole message, the message shares the memory of *v.
+// Bytes is the format of raw bytes, which take the rest of the message. If they are the whole message, the message
+// shares the memory of *v.
 func Bytes[T ~[]byte](c *Coder, v *T) {
 	switch {
 	case c.decoding:
@@ -158,7 +159,7 @@ func Bytes[T ~[]byte](c *Coder, v *T) {
 	}
 }
 
-// Text is the rest, as a string.
+// Text is the format of a string that takes the rest of the message.
 func Text(c *Coder, v *string) {
 	if c.decoding {
 		*v = string(c.in.Next(c.Left()))
@@ -176,7 +177,7 @@ func Sized(c *Coder, v *[]byte) {
 	}
 }
 
-// List returns the format of items that follow each other, and take the rest.
+// List returns the format of a list whose items follow each other directly. The list takes the rest of the message.
 func List[T any](item Format[T]) Format[[]T] {
 	return func(c *Coder, list *[]T) {
 		for i := range *list { // empty if c decodes

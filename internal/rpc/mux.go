@@ -21,8 +21,8 @@ type Mux struct {
 
 type handler = func(ctx context.Context, request []byte) ([]byte, error)
 
-// HandleBytes sets or replaces the handler of a declared method, without its types. A test can use it to disturb the
-// calls of another package. All other code uses Method.Handle.
+// HandleBytes sets or replaces the handler of a declared method with a handler that works on raw bytes. A test can use
+// it to disturb the calls of another package. All other code uses Method.Handle.
 func (m *Mux) HandleBytes(method string, serve func(ctx context.Context, request []byte) ([]byte, error)) {
 	if _, known := declared[method]; !known {
 		panic(fmt.Sprintf("rpc: method %q is not declared", method))

@@ -38,7 +38,7 @@ type Fault struct {
 	Loss  float64       // the probability that the connection breaks after the server has executed the request
 }
 
-// Traffic counts the successful requests for an archive's objects of entries.
+// Traffic counts the successful requests for those objects of an archive that hold entries.
 type Traffic struct {
 	Puts, Gets, Lists, Deletes int64
 	Seeks                      int64 // the Gets that skip an object's beginning, as only readers of entries do

@@ -14,8 +14,8 @@ func (e Entry) Contains() int64 {
 	return int64(binary.BigEndian.Uint64(e.Body[8:])) // the entry's id follows the mark's ID
 }
 
-// Label describes an entry for people. The body of a command is shown after the label. It is empty for a Foreign
-// entry.
+// Label describes an entry for human readers. Callers show the body of a command after the label. The label is empty
+// for a Foreign entry.
 func (e Entry) Label() string {
 	switch {
 	case e.Kind == Foreign:
@@ -32,7 +32,8 @@ func (e Entry) Label() string {
 	return e.Kind.String()
 }
 
-// Decode returns the label of an entry, and the bytes to show with it: those of a command, or all of a Foreign entry.
+// Decode returns the label of an entry, and the bytes to show with the label. Those bytes are the body of a command,
+// or the whole of a Foreign entry.
 func Decode(data []byte) (label string, shown []byte) {
 	switch e := Parse(data); {
 	case e.Kind == Foreign:

@@ -50,7 +50,7 @@ const (
 	PartBytes = 256 << 10
 	// MaxNameBytes limits one name, and MaxNamesBytes all names of a log with their spaces.
 	MaxNameBytes, MaxNamesBytes = 64, 4 << 10
-	// MaxHeaderBytes is how much of an entry's beginning is enough for its Label.
+	// MaxHeaderBytes is how many bytes from the beginning of an entry are enough to compute its Label.
 	MaxHeaderBytes = MaxNamesBytes + 32
 )
 
@@ -148,7 +148,7 @@ func parsePlain(data []byte) Entry {
 		}
 		return Entry{Kind: Anchor}
 	case ImportHeader[0], ImportReferenceHeader[0]:
-		if len(body) == 0 { // with a body, these bytes begin JPEG and UTF-16
+		if len(body) == 0 { // followed by a body, the same bytes are the start of a JPEG or of UTF-16 text
 			return Entry{Kind: Import}
 		}
 	}
@@ -188,7 +188,7 @@ func Frame(name string, command []byte) [][]byte {
 	return append(entries, entry(lastHeader, command))
 }
 
-// Enable returns the entry that enables names, of which there is at least one.
+// Enable returns the entry that enables the given names. There must be at least one name.
 func Enable(names []string) []byte { return []byte(NamesHeader + strings.Join(names, " ")) }
 
 // IsPlainMark reports whether data is a mark that has no names.

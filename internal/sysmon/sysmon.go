@@ -17,14 +17,16 @@ import (
 )
 
 const (
-	// nap is just below the time after which the monitor takes the processor from a system call.
+	// nap is the length of one sleep in the kernel. It is just below the time after which the monitor takes the
+	// processor away from a goroutine in a system call.
 	nap = 8 * time.Millisecond
-	// With so many requests in a window, the naps cost less than they save. They end at half of that.
+	// frequent is the number of requests in a window from which the naps save more than they cost. The naps end when a
+	// window has fewer than half as many requests.
 	frequent = 100
 	window   = time.Second
 )
 
-// The state belongs to the process, as the monitor does.
+// These variables are global, because the whole process has only one monitor thread.
 var (
 	requests atomic.Int64
 	counted  atomic.Int64 // when requests was last a multiple of frequent, in Unix nanoseconds
@@ -42,8 +44,8 @@ func Request() {
 	}
 }
 
-// run ends when requests have become rare. It does not nap while the process uses half of its processors: that would
-// take the added one too, and exceed the limit of its container.
+// run naps until requests have become rare. It pauses its naps while the process uses more than half of its
+// processors. Such a busy process would use the added processor too, and exceed the CPU limit of its container.
 func run() {
 	defer active.Store(false)
 	processors := runtime.GOMAXPROCS(0)
@@ -60,7 +62,7 @@ func run() {
 	}
 }
 
-// load describes a window.
+// load classifies how busy the process was during one window.
 type load int
 
 const (
@@ -84,7 +86,7 @@ func measure(processors int, wait func(time.Duration)) load {
 func napFor(d time.Duration) {
 	for began := time.Now(); time.Since(began) < d; {
 		sleepInKernel(nap)
-		runtime.Gosched() // or the monitor would preempt it
+		runtime.Gosched() // otherwise the monitor would preempt this goroutine
 	}
 }
 
@@ -93,5 +95,5 @@ func restoreProcessors(n int) {
 		runtime.GOMAXPROCS(n)
 		return
 	}
-	runtime.SetDefaultGOMAXPROCS() // which follows a container's limit again
+	runtime.SetDefaultGOMAXPROCS() // the default follows changes of a container's CPU limit
 }

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// Run calls task(0) to task(n-1), each in a goroutine, and returns when all have returned. A task begins when the earlier
-// ones have ended, or else at its time in an even schedule over period. At most limit run at once. None begins after ctx ends.
+// Run calls task(0) to task(n-1), each in a goroutine, and returns when all have returned. A task begins as soon as
+// the earlier tasks have ended. It begins without waiting for them if it would otherwise fall behind a schedule that
+// spreads the tasks evenly over period. No more than limit tasks run at once, and no task begins after ctx has ended.
 func Run(ctx context.Context, n int, period time.Duration, limit int, task func(i int)) {
 	began, running := time.Now(), 0
 	ended := make(chan struct{}, limit)

@@ -11,8 +11,8 @@ import (
 // rotation orders the waiting tickets by rule 2 of the package comment.
 type rotation struct {
 	lines []*line // no line is empty. Among lines with equal leads, the first is served next
-	// leads says how much longer each role has computed than the one that was served last. A role that has
-	// computed less has no entry, so an idle role does not build up credit.
+	// leads says how much longer each role has computed than the role that was served last. A role that has computed
+	// less has no entry, so an idle role does not build up credit.
 	leads  map[Role]time.Duration
 	since  time.Duration // when the rotation was last empty
 	firsts atomic.Int32  // the number of tickets in all line.first; it is read without the lock
@@ -22,7 +22,7 @@ type rotation struct {
 type line struct {
 	role         Role
 	first, later []*ticket // split by ticket.first, each in the order of arrival
-	servedFirst  bool      // the last turn went to a ticket of first
+	servedFirst  bool      // the last turn went to a ticket from the list first
 }
 
 func (l *line) empty() bool { return len(l.first)+len(l.later) == 0 }
@@ -77,7 +77,7 @@ func (r *rotation) charge(role Role, took time.Duration) {
 	r.leads[role] += took
 }
 
-// furthestBehind returns the line with the least lead, and measures all leads from there.
+// furthestBehind returns the line whose role has the least lead, and subtracts that lead from the leads of all roles.
 func (r *rotation) furthestBehind() *line {
 	l := slices.MinFunc(r.lines, func(a, b *line) int { return cmp.Compare(r.leads[a.role], r.leads[b.role]) })
 	least := r.leads[l.role]

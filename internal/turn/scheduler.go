@@ -66,8 +66,8 @@ func NewScheduler(processors float64, storing func() bool) *Scheduler {
 
 func (s *Scheduler) now() time.Duration { return time.Since(s.created) }
 
-// NoteLogUse says that a session has begun an append or a renewal at this time. It seldom writes, so that the
-// processors can share the cache line.
+// NoteLogUse says that a session has begun an append or a renewal at the given time. It updates s.quietAt only
+// occasionally, so that the processors can share that field's cache line.
 func (s *Scheduler) NoteLogUse(at time.Time) {
 	if quietAt := at.Sub(s.created) + logQuiet; int64(quietAt) > s.quietAt.Load() {
 		s.quietAt.Store(int64(quietAt + logQuiet/16))
@@ -84,7 +84,8 @@ func (s *Scheduler) capacity(now time.Duration) (turns, processors int) {
 	return max(1, processors), processors
 }
 
-// exchange ends the ticket ended, whether it is held or waiting, and queues the ticket next. Either may be nil.
+// exchange ends one ticket and queues another. The ticket in the parameter ended may hold a turn, or may still be
+// waiting. Either parameter may be nil.
 func (s *Scheduler) exchange(ended, next *ticket) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +114,8 @@ func (s *Scheduler) chargeLocked(t *ticket, now time.Duration) {
 
 func (s *Scheduler) dispatch() { s.exchange(nil, nil) }
 
-// dispatchLocked grants the turns that are free. If statements still wait, it makes sure that it runs again.
+// dispatchLocked grants the turns that are free. If statements are still waiting afterwards, it schedules another call
+// of itself.
 func (s *Scheduler) dispatchLocked(now time.Duration) {
 	for _, t := range s.held {
 		if t.expires <= now {

@@ -17,7 +17,7 @@ func (t *Taker) MostSpares() int {
 	return max(0, processors-1)
 }
 
-// MaybeSpare takes a turn for a worker, if a processor is free beside that of the session.
+// MaybeSpare takes a turn for a worker, if a processor is free in addition to the one that the session uses.
 func (t *Taker) MaybeSpare() (_ Spare, ok bool) {
 	s, own := t.scheduler, t.held()
 	s.mu.Lock()

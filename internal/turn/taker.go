@@ -12,8 +12,8 @@ import (
 // all processors with their grace.
 const grace = 2 * time.Millisecond
 
-// herd is how many statements may wait for their first turn before new ones lose their grace in the same way. A thousand
-// scans that begin at once would otherwise compute for two seconds without a turn.
+// herd is how many statements may wait for their first turn before new statements also get only their first step free.
+// A thousand scans that begin at once would otherwise compute for two seconds without a turn.
 const herd = 32
 
 // Taker takes the turns of one session. Any goroutine may call it, and a nil Taker takes none. Within its grace, a
@@ -28,7 +28,7 @@ type Taker struct {
 	mu        sync.Mutex // guards what follows
 	computing bool
 	since     time.Duration // when computing was set
-	spent     time.Duration // how long the statement had computed before since
+	spent     time.Duration // how long the statement had computed before the time in the field since
 	earlier   time.Duration // how long all earlier statements have computed
 	afterLong bool          // the previous statement has exceeded the grace
 	hadTurn   bool
@@ -67,7 +67,7 @@ func Step(ctx context.Context) {
 	}
 }
 
-// LongStep is Step before a computation that may take long, and neither blocks nor calls Step.
+// LongStep is like Step. Call it before a computation that may take long, and that neither blocks nor calls Step.
 func LongStep(ctx context.Context) {
 	t := Of(ctx)
 	if t == nil {
@@ -108,7 +108,7 @@ func (t *Taker) held() *ticket {
 	return t.ticket
 }
 
-// proceed goes on with the grace, or waits for the next turn.
+// proceed lets the statement continue within its grace, or else waits for the next turn.
 func (t *Taker) proceed(ctx context.Context, now time.Duration) {
 	next := t.lineUp(now)
 	if next == nil {
@@ -172,7 +172,8 @@ func (t *Taker) Pause() {
 	}
 }
 
-// Rest is Pause for work that is done: a statement has ended, or a follower has caught up. The next Step begins anew.
+// Rest is like Pause, for work that is done: a statement has ended, or a follower has caught up. The next Step counts
+// as the start of a new statement.
 func (t *Taker) Rest() {
 	if t == nil || !t.begun.Load() {
 		return

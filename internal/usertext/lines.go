@@ -15,7 +15,7 @@ type Lines struct {
 	ahead   []byte // what the scanner has read beyond the current line
 }
 
-// NewLines returns a reader of lines, each of which may have up to most bytes.
+// NewLines returns a reader of lines. The parameter most limits the length of a line, in bytes.
 func NewLines(text io.Reader, most int) *Lines {
 	l := &Lines{scanner: bufio.NewScanner(text), most: most}
 	l.scanner.Buffer(make([]byte, 256<<10), most+len("\r\n"))

@@ -1,5 +1,5 @@
-// Package writeback writes a large file without leaving a burst of dirty pages. Every sync on the same disk would
-// wait behind those, and with it the appends of a node.
+// Package writeback writes a large file without leaving a burst of dirty pages. Every sync on the same disk would wait
+// behind such a burst, and so would the node's appends.
 //
 // To test it: go test ./internal/writeback
 package writeback

@@ -14,9 +14,9 @@ import (
 type aggState struct {
 	*aggInput
 	agg    builtins.Aggregator
-	number uint32 // identifies this state among those of its aggInput
-	// later holds the rows that reach the aggregator only at the end, sorted. With ORDER BY, these are all rows. With
-	// DISTINCT, they are the rows that no longer fit into seen.
+	number uint32 // identifies this state among the states that share its aggInput
+	// The sorter later holds rows that the aggregator gets only at the end, in sorted order. With ORDER BY, it holds
+	// all rows. With DISTINCT, it holds the rows that no longer fit into the table aggInput.seen.
 	later *rowSorter
 }
 
@@ -30,9 +30,10 @@ type aggInput struct {
 	key    []byte
 	states uint32   // the number of states created so far
 	seen   keyTable // for DISTINCT: the pairs of state number and arguments that have occurred
-	// only is the single argument of a strict aggregate that has no FILTER, DISTINCT or ORDER BY. Otherwise it is nil.
+	// The field only is the argument of a strict aggregate that has a single argument, and no FILTER, DISTINCT or
+	// ORDER BY. For any other aggregate it is nil.
 	only   expr
-	column *column // the same as only, if that is a plain column
+	column *column // the expression in the field only, if that is a plain column
 }
 
 func newAggInput(c *aggCall, alone bool) *aggInput {

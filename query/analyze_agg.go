@@ -29,7 +29,7 @@ type aggCall struct {
 	text     string
 }
 
-// aggregateArguments is the scope in which an aggregate's arguments are analyzed.
+// aggregateArguments returns the scope in which an aggregate's arguments are analyzed.
 func (s *scope) aggregateArguments() *scope {
 	inner := s.within(clauseAggArgs)
 	if s.level != nil {
@@ -38,7 +38,7 @@ func (s *scope) aggregateArguments() *scope {
 	return inner
 }
 
-// allowsAggregates says whether aggregates may stand in the clause.
+// allowsAggregates returns an error if the current clause must not contain aggregates.
 func (s *scope) allowsAggregates(at int32) error {
 	switch s.clause {
 	case clauseSelect, clauseHaving, clauseOrder, clauseWindow:
@@ -94,7 +94,7 @@ func (a *analyzer) aggregateLevel(c *pg_query.FuncCall, s *scope) int {
 	return nearest
 }
 
-// aggregateParts are the expressions over the rows of a group.
+// aggregateParts returns the expressions of an aggregate call that are evaluated for each row of a group.
 func aggregateParts(c *pg_query.FuncCall) []*pg_query.Node {
 	parts := mapped(c.Args, func(n *pg_query.Node) *pg_query.Node { return cmp.Or(n.GetNamedArgExpr().GetArg(), n) })
 	for _, n := range c.AggOrder {
@@ -126,7 +126,7 @@ func (a *analyzer) outerAggregate(c *pg_query.FuncCall, s *scope, level int) (ex
 	return &outerColumn{level: level, slot: agg.slot, t: agg.t, typmod: -1, name: agg.text}, nil
 }
 
-// aggregateCall builds the call; windows over aggregates use it too.
+// aggregateCall builds the call of an aggregate. It is also used for an aggregate that is called as a window function.
 func (a *analyzer) aggregateCall(f *overload.Function, args []expr, c *pg_query.FuncCall, s *scope) (*aggCall, error) {
 	if len(args) == 0 && !c.AggStar && f.Name == "count" {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "count(*) must be used to call a parameterless aggregate function").At(c.Location)

@@ -143,7 +143,7 @@ func nameByte(_ *builtins.Call, name, position Value) (Value, error) {
 	return datum.String(""), nil
 }
 
-// bound analyzes a subscript, nil for one that was left out.
+// bound analyzes a subscript. It returns nil if the subscript was left out.
 func (a *analyzer) bound(n *pg_query.Node, s *scope) (expr, error) {
 	if n == nil {
 		return nil, nil

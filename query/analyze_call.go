@@ -102,7 +102,7 @@ func checkPlainCall(name string, c *pg_query.FuncCall) error {
 	return pgerror.Newf(pgerrcode.WrongObjectType, "%s specified, but %s is not %s", clause, name, kind).At(c.Location)
 }
 
-// callArguments analyzes the arguments; names are nil if all are positional.
+// callArguments analyzes the arguments of a call. The result names is nil if all arguments are positional.
 func (a *analyzer) callArguments(c *pg_query.FuncCall, s *scope) (args []expr, names []string, err error) {
 	inner := s
 	if c.AggWithinGroup {
@@ -130,7 +130,7 @@ func (a *analyzer) callArguments(c *pg_query.FuncCall, s *scope) (args []expr, n
 	return args, names, nil
 }
 
-// castByCall reads int8(x) or text(x) as a cast, where a type has the function's name.
+// castByCall analyzes a call such as int8(x) or text(x) as a cast, if the function's name is also the name of a type.
 func (a *analyzer) castByCall(name string, args []expr, c *pg_query.FuncCall) (expr, error) {
 	info := pgdata.Load().TypeByName(name)
 	if info == nil || c.AggStar || c.AggDistinct || c.Over != nil {

@@ -270,7 +270,7 @@ func (a *analyzer) caseExpr(c *pg_query.CaseExpr, s *scope) (expr, error) {
 			return nil, err
 		}
 	}
-	// PostgreSQL looks at ELSE first.
+	// Put ELSE first, because PostgreSQL gives it precedence when it chooses the common type.
 	list, t, err := a.unify(append([]expr{fallback}, results...), "CASE", c.Location)
 	if err != nil {
 		return nil, err
@@ -357,7 +357,7 @@ func (a *analyzer) condition(n *pg_query.Node, s *scope, what string) (expr, err
 	return a.coerceToBool(e, what, syntax.Location(n))
 }
 
-// typedExpr analyzes an expression whose context gives it no type: a literal is text.
+// typedExpr analyzes an expression whose context gives it no type. A literal of unknown type then becomes a text.
 func (a *analyzer) typedExpr(n *pg_query.Node, s *scope) (expr, error) {
 	e, err := a.expr(n, s)
 	if err != nil {

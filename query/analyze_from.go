@@ -62,8 +62,8 @@ func checkAliases(have, more namespace) error {
 	return nil
 }
 
-// fromItem analyzes one item of FROM. siblings is the scope around the item. It holds the items to the left, which
-// only LATERAL items can see, and its outer scopes are the enclosing queries.
+// fromItem analyzes one item of FROM. The parameter siblings is the scope around the item. That scope holds the items
+// to the left, which only LATERAL items can see, and its outer scopes are the enclosing queries.
 //
 // The plan of a lateral item must be opened with the frame of siblings. Any other plan must be opened with the frame
 // one level further out.
@@ -186,8 +186,9 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 	if err := src.names.rename(v.Alias, v.Location); err != nil {
 		return nil, err
 	}
-	// The reader depends on the same outer rows as the WITH query. home walks out to the scope in which the WITH query
-	// is defined. The reader there may be another WITH query.
+	// The query that reads the WITH query depends on the same outer rows as the WITH query itself. The loop moves the
+	// variable home outwards, up to the scope in which the WITH query is defined, and marks the scopes on the way.
+	// That last scope is marked too, because the reading query there may be another WITH query.
 	home := s
 	for range levels {
 		if c.varies() {
@@ -210,7 +211,8 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 	if c.volatile {
 		a.volatile++ // a WITH query that reads this one is volatile too
 	}
-	// A lateral tail does not count, since its shared rows would be kept forever.
+	// A volatile WITH query that may be opened repeatedly counts as having another reader, so that it runs only once.
+	// Being opened by a lateral join does not count for a tail, since the tail's shared rows would be kept forever.
 	if c.volatile && s.mayRepeat(!follows(c.q.plan)) {
 		*c.uses++
 	}
@@ -230,7 +232,7 @@ func (s *scope) mayRepeat(lateral bool) bool {
 	return s.outer != nil && (!s.outer.lateral || (lateral && len(s.outer.names.entries) > 0) || s.outer.mayRepeat(lateral))
 }
 
-// queryNames is what a subquery makes visible.
+// queryNames returns the names that a subquery in FROM makes visible.
 func queryNames(alias string, columns []outColumn) namespace {
 	entry := &rangeEntry{alias: alias}
 	for i, c := range columns {
@@ -262,7 +264,8 @@ func (a *analyzer) rangeSubselect(r *pg_query.RangeSubselect, siblings *scope) (
 
 // join analyzes JOIN … ON, USING, NATURAL and CROSS JOIN.
 func (a *analyzer) join(j *pg_query.JoinExpr, siblings *scope) (*source, error) {
-	// The join opens both sides. Its own outer frame is that of the scope siblings.
+	// The join opens both of its sides, so each side gets a scope of its own. The join's outer frame belongs to the
+	// scope in the parameter siblings.
 	left, err := a.fromItem(j.Larg, &scope{outer: siblings, lateral: true, joined: true})
 	if err != nil {
 		return nil, err
@@ -331,7 +334,8 @@ func (a *analyzer) joinPlan(n *joinNode, conds []expr) planNode {
 	return n
 }
 
-// joinConditions analyzes ON, or makes equalities of USING's columns and merges them.
+// joinConditions analyzes the condition of ON. For USING, it builds an equality for each named column, and merges the
+// column's two occurrences into one.
 func (a *analyzer) joinConditions(j *pg_query.JoinExpr, left, right *source, kind joinKind, on *scope) ([]expr, error) {
 	using := syntax.Names(j.UsingClause)
 	if j.IsNatural {
@@ -399,7 +403,7 @@ func usingColumn(names namespace, name, side string) (expr, error) {
 	return found, nil
 }
 
-// mergedColumn is the one column that USING makes of two.
+// mergedColumn returns the single column into which USING merges the columns of the left and the right side.
 func (a *analyzer) mergedColumn(l, r expr, kind joinKind) (expr, error) {
 	list, t, err := a.unify([]expr{l, r}, "JOIN/USING", 0)
 	if err != nil {

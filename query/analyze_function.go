@@ -58,7 +58,7 @@ func (a *analyzer) relationFunction(
 	case len(r.Functions) > 1:
 	case isCallOf(f, "tail"), isCallOf(f, "walle", "tail"):
 		src, err = a.tail(f, r.Alias, defined, s)
-		defined = nil // tail has used them
+		defined = nil // tail() has consumed the column definition list
 	case isCallOf(f, "walle", "read"):
 		src, err = a.read(f, r.Alias, s)
 	case isCallOf(f, "walle", "verify"), isCallOf(f, "walle", "verify_archive"):
@@ -84,7 +84,7 @@ func isCallOf(c *pg_query.FuncCall, name ...string) bool {
 	return slices.Equal(syntax.Names(c.Funcname), name)
 }
 
-// functionSource names the columns of a node's calls.
+// functionSource returns the source for the calls of a functionNode, and names their columns.
 func functionSource(node *functionNode, r *pg_query.RangeFunction, siblings *scope) (*source, error) {
 	var columns []outColumn
 	for _, c := range node.calls {
@@ -109,7 +109,8 @@ func functionSource(node *functionNode, r *pg_query.RangeFunction, siblings *sco
 // scalarResult reports whether the function returns single values, and not rows of OUT columns.
 func (c *setCall) scalarResult() bool { return len(c.shape) == 1 && !c.record }
 
-// functionItem returns the calls that one function in FROM stands for. defined is its column definition list.
+// functionItem returns the calls that one function in FROM stands for. The parameter defined is the function's column
+// definition list.
 func (a *analyzer) functionItem(n *pg_query.Node, defined []*pg_query.Node, s *scope) ([]*setCall, error) {
 	c := n.GetFuncCall()
 	if c == nil && defined != nil {
@@ -157,7 +158,7 @@ func returnsRows(f *overload.Function) bool {
 	return f.Set || asSet
 }
 
-// recordItem is a function with a column definition list.
+// recordItem analyzes a function in FROM that has a column definition list.
 func (a *analyzer) recordItem(f *overload.Function, args []expr, defined []*pg_query.Node, at int32) ([]*setCall, error) {
 	switch {
 	case f.ResultType != datum.RecordOID:
@@ -241,7 +242,7 @@ func (a *analyzer) unnestMany(args []expr, defined []*pg_query.Node, at int32) (
 	return calls, nil
 }
 
-// scalarItem is a function in FROM that returns one value.
+// scalarItem analyzes a function in FROM that returns one value.
 func (a *analyzer) scalarItem(n *pg_query.Node, s *scope) ([]*setCall, error) {
 	e, err := a.typedExpr(n, s)
 	if err != nil {
@@ -254,7 +255,7 @@ func (a *analyzer) scalarItem(n *pg_query.Node, s *scope) ([]*setCall, error) {
 	return []*setCall{{scalar: e, shape: shape, unnamed: true}}, nil
 }
 
-// namedStream is the stream that the first argument of c names.
+// namedStream returns the stream that the first argument of c names.
 func (a *analyzer) namedStream(c *pg_query.FuncCall) (relation.Relation, error) {
 	name := c.Args[0].GetAConst().GetSval()
 	if name == nil {
@@ -328,8 +329,9 @@ func (a *analyzer) backup(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*
 	return scanSource(newScan(archive.Backup(first, format, local != 0)), as, s)
 }
 
-// streamAndNumbers reads the arguments ('stream' [, n …]) of a function in schema walle, and stores the numbers
-// through to. An omitted number leaves its variable unchanged. names are the numbers' names, for error messages.
+// streamAndNumbers reads the arguments ('stream' [, n …]) of a function in schema walle. It stores the numbers in the
+// variables that the last parameter points to. An omitted number leaves its variable unchanged. The parameter names
+// has the name of each number, for error messages.
 func (a *analyzer) streamAndNumbers(c *pg_query.FuncCall, names []string, to ...*int64) (relation.Relation, error) {
 	function := strings.Join(syntax.Names(c.Funcname), ".")
 	if len(c.Args) < 1 || len(c.Args) > 1+len(names) {

@@ -48,7 +48,7 @@ func (a *analyzer) grouping(f *pg_query.GroupingFunc, s *scope) (expr, error) {
 	return &groupingExpr{args: args, at: f.Location}, nil
 }
 
-// groupingOf is the column that holds GROUPING's value.
+// groupingOf returns the column that holds the value of a GROUPING call.
 func (b *selectBuilder) groupingOf(g *groupingExpr) (expr, error) {
 	var keys []int
 	for _, arg := range g.args {

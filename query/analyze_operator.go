@@ -121,7 +121,7 @@ func (a *analyzer) distinct(left, right expr, not bool, at int32) (expr, error) 
 
 func isNullLiteral(e expr) bool { return isNull(e) && e.typ() == datum.UnknownOID }
 
-// scalarEquality makes left = right of two operands that are not rows.
+// scalarEquality builds left = right for two operands that are not rows.
 func (a *analyzer) scalarEquality(left, right expr, at int32) (*call2, error) {
 	op, err := overload.FindOperator("=", left.typ(), right.typ(), at)
 	if err != nil {
@@ -285,7 +285,7 @@ func (a *analyzer) anyAll(name string, x *pg_query.A_Expr, s *scope) (expr, erro
 	return a.arrayComparison(name, left, right, x.Kind == pg_query.A_Expr_Kind_AEXPR_OP_ALL, x.Location)
 }
 
-// arrayComparison makes left op ANY or ALL (right) of a scalar and an array.
+// arrayComparison builds "left op ANY (right)" or "left op ALL (right)", where left is a scalar and right is an array.
 func (a *analyzer) arrayComparison(name string, left, right expr, all bool, at int32) (expr, error) {
 	elem := datum.UnknownOID
 	if right.typ() != datum.UnknownOID {

@@ -22,8 +22,8 @@ func (a *analyzer) query(stmt *pg_query.SelectStmt, outer *scope) (*query, error
 	return a.queryWith(stmt, outer, nil)
 }
 
-// queryWith is like query, but the query also sees the WITH queries in visible, which belong to
-// the enclosing statement.
+// queryWith is like the method query, but the query also sees the WITH queries in the parameter visible, which belong
+// to the enclosing statement.
 func (a *analyzer) queryWith(stmt *pg_query.SelectStmt, outer *scope, visible map[string]*cte) (*query, error) {
 	a.work.enter()
 	defer a.work.leave()
@@ -128,8 +128,8 @@ func (a *analyzer) simpleSelect(stmt *pg_query.SelectStmt, s *scope) (*query, er
 	return b.build()
 }
 
-// filtered applies WHERE to the plan of FROM. It may be called before or after the select list is analyzed. alone says
-// that the plan does not depend on a row of an enclosing query.
+// filtered applies WHERE to the plan of FROM. It may be called before or after the select list is analyzed. The
+// parameter alone says that the plan does not depend on a row of an enclosing query.
 func (a *analyzer) filtered(p planNode, where *pg_query.Node, s *scope, alone bool) (planNode, error) {
 	usesOuter, after := s.usesOuter, s.level.after
 	s.usesOuter, s.level.after = false, false
@@ -357,7 +357,7 @@ func (q *query) outExpr(i int) expr {
 	return q.columnExpr(i)
 }
 
-// projected computes exprs over p, unless they are just p's columns.
+// projected returns a plan that computes exprs over the rows of p. If exprs are just the columns of p, it returns p.
 func projected(p planNode, exprs []expr) planNode {
 	for i, e := range exprs {
 		if c, ok := e.(*column); !ok || c.index != i {
@@ -367,7 +367,8 @@ func projected(p planNode, exprs []expr) planNode {
 	return p
 }
 
-// orderAndLimit applies ORDER BY and LIMIT to VALUES or a set operation. They can refer only to the result's columns.
+// orderAndLimit applies ORDER BY and LIMIT to VALUES or a set operation. These clauses can refer only to the columns
+// of the result.
 func (a *analyzer) orderAndLimit(q *query, stmt *pg_query.SelectStmt, s *scope) (*query, error) {
 	result := &scope{outer: s.outer, clause: clauseOrder, names: queryNames("", q.columns), width: len(q.columns)}
 	keys, err := sortKeysOf(stmt.SortClause, func(n *pg_query.Node) (expr, error) { return a.resultKey(n, q, result) })

@@ -22,8 +22,8 @@ type setCall struct {
 	shape   []outColumn
 	slot    int
 	text    string
-	unnamed bool // it returns values, and no OUT parameter names them
-	record  bool // it returns rows of shape, even if that has one column
+	unnamed bool // the function returns single values, and no OUT parameter names them
+	record  bool // the function returns rows, even if shape has only one column
 	scalar  expr // in place of fn and args: a function in FROM that returns one value
 	// acts says that the call may have an effect: pg_logical_slot_get_changes consumes the rows that it returns.
 	acts bool
@@ -72,7 +72,7 @@ func withoutSets(s *scope, form string, at int32, analyze func() (expr, error)) 
 	return e, err
 }
 
-// newSetCall resolves the implementation and the columns that it returns.
+// newSetCall finds the implementation of a set-returning function, and the columns that the function returns.
 func (a *analyzer) newSetCall(f *overload.Function, args []expr, at int32) (*setCall, error) {
 	if shape := populatedShape(f, args); shape != nil {
 		return a.recordCall(f, args, shape, at)
@@ -98,7 +98,8 @@ func (a *analyzer) newSetCall(f *overload.Function, args []expr, at int32) (*set
 
 func call0(types []OID, result OID) builtins.Call { return builtins.Call{Types: types, Result: result} }
 
-// outColumnsOf lists the OUT parameters, or the one result.
+// outColumnsOf returns a column for each OUT parameter of f. Without OUT parameters, it returns one column for the
+// result.
 func outColumnsOf(f *overload.Function) []outColumn {
 	var list []outColumn
 	for i, mode := range f.ArgModes {
@@ -116,8 +117,7 @@ func outColumnsOf(f *overload.Function) []outColumn {
 	return list
 }
 
-// rows evaluates the arguments and calls the function; a strict one with a null argument
-// makes no rows.
+// rows evaluates the arguments and calls the function. A strict function returns no rows if an argument is null.
 func (c *setCall) rows(f *frame) (builtins.SetRows, error) {
 	if c.scalar != nil {
 		v, err := c.scalar.eval(f)

@@ -35,7 +35,7 @@ func (a *analyzer) subLink(l *pg_query.SubLink, s *scope) (expr, error) {
 	return nil, pgerror.Unsupported("subquery of kind %s", l.SubLinkType).At(l.Location)
 }
 
-// withoutList drops the select list: EXISTS does not evaluate it.
+// withoutList returns the query without its select list, which EXISTS does not evaluate.
 func (q *query) withoutList() *query {
 	if p, ok := q.plan.(*projectNode); ok {
 		q.plan = p.input

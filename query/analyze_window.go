@@ -110,8 +110,9 @@ func (a *analyzer) windowCall(f *overload.Function, args []expr, c *pg_query.Fun
 	return &computed{slot: &w.slot, t: f.ResultType, text: w.text, volatile: volatile}, nil
 }
 
-// windowDef adds the keys of a window definition to w, after the keys of the window that the definition refers to.
-// followed counts the references that have led to def. It returns the nearest definition that has a frame clause.
+// windowDef adds the keys of a window definition to w, after the keys of the window that the definition refers to. The
+// parameter followed counts the references that have led to def. windowDef returns the nearest definition that has a
+// frame clause.
 func (a *analyzer) windowDef(
 	w *windowCall, def *pg_query.WindowDef, s *scope, followed int,
 ) (framed *pg_query.WindowDef, err error) {
@@ -152,15 +153,15 @@ func (a *analyzer) windowDef(
 	return framed, nil
 }
 
-// contradicts reports whether a window's own keys conflict with those of its base window. They do not if they are
-// absent, or begin with all keys of the base.
+// contradicts reports whether a window's own keys conflict with the keys of its base window. There is no conflict if
+// the window has no keys of its own, or if its keys begin with all keys of the base window.
 func contradicts[K fmt.Stringer](own, base []K) bool {
 	same := func(a, b K) bool { return a.String() == b.String() }
 	return own != nil && !slices.EqualFunc(own[:min(len(own), len(base))], base, same)
 }
 
-// namedWindow finds a definition of the WINDOW clause. followed counts the references that have led here, to detect a
-// cycle.
+// namedWindow finds a definition in the WINDOW clause. The parameter followed counts the references that have led
+// here, in order to detect a cycle.
 func (l *levelState) namedWindow(name string, followed int) (*pg_query.WindowDef, error) {
 	def, ok := l.namedWindows[name]
 	if ok && followed < len(l.namedWindows) {
@@ -173,7 +174,8 @@ func (l *levelState) namedWindow(name string, followed int) (*pg_query.WindowDef
 	return nil, err
 }
 
-// windowKeys analyzes the PARTITION BY and the ORDER BY that a definition has itself.
+// windowKeys analyzes the PARTITION BY and the ORDER BY of a window definition, without the clauses that it inherits
+// from another window.
 func (a *analyzer) windowKeys(def *pg_query.WindowDef, s *scope) (partition []expr, order []sortKey, _ error) {
 	for _, n := range def.PartitionClause {
 		e, err := a.windowKey(n, s)

@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// with analyzes WITH into s.
+// The method with analyzes a WITH clause, and adds its queries to the scope s.
 func (a *analyzer) with(w *pg_query.WithClause, s *scope) error {
 	if w == nil {
 		return nil

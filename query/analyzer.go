@@ -19,7 +19,7 @@ type analyzer struct {
 	catalog pgcatalog.Catalog
 	params  *params
 	codec   *Codec
-	// into is the SELECT of INSERT … SELECT, whose columns are assigned to targets.
+	// The field into is the SELECT of INSERT … SELECT. The columns of that SELECT are assigned to the targets.
 	into    *pg_query.SelectStmt
 	targets []Target
 	// outermost is the top-level query, which contains all others that are being analyzed.
@@ -36,8 +36,8 @@ type analyzer struct {
 	// hasVolatileSet says that a volatile call returns rows, as the functions of replication slots do.
 	hasVolatileSet bool
 	subqueryNames  syntax.SubqueryNames
-	// reads lists all relations that the statement has named so far. tables lists those that it names directly in
-	// FROM, and not through a function.
+	// The list reads has all relations that the statement has named so far. The list tables has only the relations
+	// that the statement names directly in FROM, and not through a function.
 	reads, tables []relation.Relation
 	// subqueries lists the subqueries of expressions that have not been simplified yet.
 	subqueries []*query
@@ -162,7 +162,8 @@ func (a *analyzer) prepareExprs(nodes []*pg_query.Node, targets []Target) (*Expr
 	return out, nil
 }
 
-// assignedRow analyzes values and assigns them to their targets. PostgreSQL analyzes all before it assigns the first.
+// assignedRow analyzes values and assigns them to their targets. Like PostgreSQL, it analyzes all values before it
+// assigns the first one.
 func (a *analyzer) assignedRow(nodes []*pg_query.Node, targets []Target, s *scope) (row []expr, err error) {
 	row = make([]expr, len(nodes))
 	assign := func(i int) (err error) {
@@ -222,7 +223,7 @@ type query struct {
 	correlated bool
 	// volatile says that it calls a volatile function, at any depth.
 	volatile bool
-	// outerReads are the columns that a subquery reads of the row for which it is evaluated.
+	// outerReads lists the columns that a subquery reads from the enclosing row for which it is evaluated.
 	outerReads []expr
 	// firstUse and lastUse delimit the part of the enclosing level's outerUses that this subquery has added.
 	firstUse, lastUse int
@@ -248,7 +249,8 @@ type outColumn struct {
 func columnOf(name string, e expr, s *scope) outColumn {
 	e = asWritten(e)
 	c := outColumn{name: name, t: e.typ(), typmod: typmodOf(e), shape: recordShape(e)}
-	// Clients take NOT NULL from the origin, so a column that an outer join can make null must not have one.
+	// Clients assume that a result column is NOT NULL if its origin is. So a column that an outer join can make null
+	// must have no origin.
 	if entry, n := relationColumn(e, s); entry != nil && !(entry.padded && entry.desc.Columns[n].NotNull) {
 		c.origin = entry.desc.Origin(n)
 	}

@@ -29,7 +29,8 @@ type (
 type Env struct {
 	Resolver relation.Resolver
 	Session  pgcatalog.Session
-	// ParamTypes are the types given in Parse; 0, or a missing one, is inferred.
+	// ParamTypes lists the types that the client has given in its Parse message. A type that is 0 or missing is
+	// inferred.
 	ParamTypes []OID
 	// WorkMem bounds the bytes that one sort, hash or aggregate may hold. 0 means 64 MiB.
 	WorkMem int64
@@ -43,8 +44,8 @@ type Env struct {
 	// every relation that the statement names. If it is nil, everything is allowed.
 	MayRead func(relation.Relation) error
 	// Snapshot is called at the start of each statement that names relations. If it is nil, the statement reads the
-	// current state of each relation. tables lists the relations in FROM, and the relation.Followed streams. If
-	// growing is true, each read of a View also finds the rows that were added since the previous read.
+	// current state of each relation. The parameter tables lists the relations in FROM, and the relation.Followed
+	// streams. If growing is true, each read of a View also finds the rows that were added since the previous read.
 	Snapshot func(ctx context.Context, tables []relation.Relation, growing bool) (relation.Snapshot, error)
 	// NoteTail is called for each tail() that is planned, in any part of a statement. It may be nil.
 	NoteTail func()
@@ -52,8 +53,8 @@ type Env struct {
 	NoteRowType func()
 	// Running returns the context of the statement that is being planned. It may be nil, and may return nil.
 	Running func() context.Context
-	// CheckBytea may refuse a text that a literal or a cast of the statement reads as a bytea. It may be nil. Any goroutine
-	// may call it.
+	// CheckBytea is called for each text that a literal or a cast of the statement converts to a bytea, and may refuse
+	// that text. It may be nil. Any goroutine may call it.
 	CheckBytea func(text string) error
 }
 
@@ -132,7 +133,7 @@ type Target struct {
 	Name   string // of the column, for messages
 	Type   OID
 	Typmod int32 // -1 if none
-	// Optional says that a query may omit the column for this target, and those for all later targets.
+	// Optional says that a query may omit the column for this target, together with the columns for all later targets.
 	Optional bool
 	// Default is the value of the keyword DEFAULT in the VALUES of SelectInto. If it is nil, DEFAULT is refused.
 	Default *Value
@@ -179,8 +180,8 @@ func (p *Planner) SelectInto(stmt *pg_query.SelectStmt, targets []Target) (prepa
 	return inBestTyping(p, func(a *analyzer) (*Prepared, error) { return a.prepareSelect(stmt, targets) })
 }
 
-// Exprs plans scalar expressions without a row to refer to, each assigned to its target;
-// a SetToDefault node is refused (the caller knows the defaults).
+// Exprs plans scalar expressions that refer to no row, and assigns each one to its target. It refuses the keyword
+// DEFAULT (a SetToDefault node), because only the caller knows the defaults.
 func (p *Planner) Exprs(nodes []*pg_query.Node, targets []Target) (exprs *Exprs, err error) {
 	defer pgerror.Recover(&err)
 	return inBestTyping(p, func(a *analyzer) (*Exprs, error) { return a.prepareExprs(nodes, targets) })

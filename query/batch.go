@@ -20,7 +20,8 @@ import (
 // mayHaveEffects reports whether it may matter when e is evaluated. e may be nil.
 func mayHaveEffects(e expr) bool { return e != nil && (isVolatile(e) || hasSubquery(e)) }
 
-// feed passes all rows of in to add. If batched is true, it passes them in batches where in supports that.
+// feed passes all rows of the input to the function add. If batched is true, it passes them in batches whenever the
+// input supports that.
 func feed(run *run, in Rows, batched bool, add func([][]Value) error) error {
 	single := make([][]Value, 1)
 	for in.Next(run.Ctx) {
@@ -59,7 +60,8 @@ func (it *scanRows) Batch(ctx context.Context, most int) (rows [][]Value) {
 	return rows
 }
 
-// passing moves the rows for which cond is true to the front, and returns them. It stops at an error.
+// passing moves the rows for which cond is true to the front of the slice, and returns those rows. It stops at the
+// first error.
 func passing(cond expr, f *frame, rows [][]Value) ([][]Value, error) {
 	n := 0
 	for i, row := range rows {

@@ -80,7 +80,7 @@ func (b *buffer) turn() error {
 	return nil
 }
 
-// write puts a page into the file, unless it is there.
+// write writes a page to the file, unless the file already has that page.
 func (b *buffer) write(p *page) error {
 	if p.at >= 0 {
 		return nil
@@ -95,7 +95,7 @@ func (b *buffer) write(p *page) error {
 	return nil
 }
 
-// spill leaves only the last page in memory.
+// spill moves the pages to the file, and keeps only the last page in memory.
 func (b *buffer) spill(f *tempfile.File) error {
 	b.file = cmp.Or(b.file, f.NewRowFile(b.spilled))
 	b.arena, b.loaded = rowArena{}, nil
@@ -139,7 +139,7 @@ func (b *buffer) row(i int) ([]Value, error) {
 	return p.rows[i-p.first], nil
 }
 
-// load reads a page of the file, which is never the last one.
+// load reads a page from the file. That page is never the buffer's last page.
 func (b *buffer) load(number int) error {
 	p, arena := &b.pages[number], rowArena{size: maxArena / 4}
 	in := b.file.RowsBetween(p.at, b.file.Size())
@@ -165,7 +165,7 @@ func (b *buffer) clear() {
 	*b = buffer{run: b.run, kept: b.kept, arena: b.arena, pages: b.pages[:0], loaded: b.loaded[:0], spilled: b.spilled}
 }
 
-// rows reads from the first row on.
+// rows returns an iterator that begins at the first row.
 func (b *buffer) rows() *bufferRows { return &bufferRows{of: b} }
 
 // bufferRows iterates over a buffer. Closing the iterator leaves the buffer intact.
@@ -186,13 +186,14 @@ func (it *bufferRows) Next(context.Context) bool {
 
 func (it *bufferRows) Close() error { return nil }
 
-// KeptRows are rows that outlive their statement: those of a cursor.
+// KeptRows holds rows that outlive their statement, such as the rows of a cursor.
 type KeptRows struct {
 	buffer *buffer
 	size   int64
 }
 
-// KeepRows returns an empty list, which takes as much memory and disk as an operator of a statement in env.
+// KeepRows returns an empty list. The list may take as much memory and disk space as one operator of a statement in
+// env.
 func KeepRows(env Env) *KeptRows {
 	return &KeptRows{buffer: newRun(context.Background(), env, nil).buffer("cursor", nil, nil)}
 }
@@ -207,7 +208,7 @@ func (k *KeptRows) Add(row []Value) error {
 // Len is how many rows there are.
 func (k *KeptRows) Len() int { return k.buffer.count }
 
-// Size is how many bytes they would take in memory.
+// Size returns how many bytes the rows would take in memory.
 func (k *KeptRows) Size() int64 { return k.size }
 
 // Row returns row i, from 0.

@@ -6,9 +6,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// carrier helps a step that keeps rows, such as a sort. It replaces each stored jsonb that the step does not examine
-// by its plain text. A jsonb is charged for the parsed tree that it may get, which is many times larger than the text,
-// and would make the step spill early.
+// carrier saves memory in a step that keeps rows, such as a sort. It replaces each stored jsonb that the step does not
+// examine with the jsonb's plain text. A jsonb would be charged for the parsed tree that may be built for it later.
+// That tree is many times larger than the text, and would make the step spill early.
 type carrier struct {
 	looksAt columnSet // the columns that the step examines
 	held    columnSet // the columns in which a text stands in for a jsonb

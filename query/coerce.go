@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// coerce converts e to type t, or fails with 42804 or 42846 as PostgreSQL does. at is the
-// position for the message.
+// coerce converts e to type t, or fails with 42804 or 42846 as PostgreSQL does. The parameter at is the position for
+// the error message.
 func (a *analyzer) coerce(e expr, t OID, typmod int32, ctx overload.CastContext, at int32) (expr, error) {
 	out, err := a.coerceType(e, t, typmod, ctx, at)
 	if err != nil {
@@ -160,7 +160,8 @@ func (a *analyzer) arrayCast(e expr, t OID, typmod int32, ctx overload.CastConte
 	return &arrayCast{arg: e, slot: slot, elem: elem, t: t}, nil
 }
 
-// coerceToBool converts a condition to boolean. what names its clause, such as WHERE, in the error message.
+// coerceToBool converts a condition to boolean. The parameter what names the condition's clause, such as WHERE, in the
+// error message.
 func (a *analyzer) coerceToBool(e expr, what string, at int32) (expr, error) {
 	if t := e.typ(); t != datum.BoolOID && t != datum.UnknownOID {
 		return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "argument of %s must be type boolean, not type %s", what, datum.TypeName(t)).At(at)
@@ -168,7 +169,7 @@ func (a *analyzer) coerceToBool(e expr, what string, at int32) (expr, error) {
 	return a.coerceType(e, datum.BoolOID, -1, overload.AssignmentCast, at)
 }
 
-// unknownToText gives what is still of unknown type the type text.
+// unknownToText converts e to text if its type is still unknown.
 func (a *analyzer) unknownToText(e expr) (expr, error) {
 	if e.typ() != datum.UnknownOID {
 		return e, nil

@@ -6,10 +6,10 @@
 //
 //	tree  --analyzer-->  typed expr and plan  --Execute-->  iterators  --Codec-->  wire
 //
-// Analysis follows PostgreSQL: names are resolved, literals of unknown type take the type
-// of their context, operators and functions are chosen among PostgreSQL's own signatures
-// (package pgdata) by its rules, implicit casts are inserted. What PostgreSQL has and this
-// package has not is refused with 0A000 and its name; nothing is approximated.
+// Analysis follows PostgreSQL: names are resolved, literals of unknown type take the type of their context, operators
+// and functions are chosen among PostgreSQL's own signatures (package pgdata) by its rules, implicit casts are
+// inserted. A feature of PostgreSQL that this package lacks is refused with 0A000, in an error that names the feature.
+// Nothing is approximated.
 //
 // Where to start: api.go (how a session calls it), expr.go (expressions), plan.go (plan nodes).
 // simplify.go rewrites a finished plan, and where.go decides which entries a scan reads.

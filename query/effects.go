@@ -45,7 +45,7 @@ func checkedFirst(p planNode, conds []expr) planNode {
 func guardEffects(p planNode) planNode {
 	switch n := p.(type) {
 	case *filterNode:
-		filter := n.with([]planNode{guardEffects(n.input)}) // hints may have added a filter to another one
+		filter := n.with([]planNode{guardEffects(n.input)}) // hints may have put a second filter below this one
 		return checkedFirst(filter, conjuncts(n.cond))
 	case *joinNode:
 		join := *n

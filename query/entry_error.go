@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// atEntry adds to an error the stream and entry for which an expression has failed. row is the current row of in, or a
-// row of its current batch. The error is unchanged if it is not about a value, or if the row does not come from a
-// single entry, as after a grouping.
+// atEntry adds to an error the stream and the entry for which an expression has failed. The parameter row is the
+// input's current row, or a row of its current batch. The error is unchanged if it is not about a value, or if the row
+// does not come from a single entry, as after a grouping.
 func atEntry(err error, in Rows, row []Value) error {
 	told, ok := err.(*pgerror.Error)
 	if !ok || told.Context != "" || !isAboutValue(told.Code) {
@@ -34,7 +34,8 @@ func isAboutValue(code string) bool {
 	return pgerrcode.IsDataException(code) || pgerrcode.IsCardinalityViolation(code) || pgerrcode.IsProgramLimitExceeded(code)
 }
 
-// originOf traces a row of in back to its scan. It returns the scan and the scan's row, or nil if there is none.
+// originOf traces a row of the given input back to its scan. It returns the scan and the scan's row, or nil if there
+// is no such scan.
 func originOf(in Rows, row []Value) (*scanRows, []Value) {
 	switch it := in.(type) {
 	case *scanRows:

@@ -2,8 +2,8 @@ package query
 
 import "github.com/walle-log/walle/query/datum"
 
-// Estimate is the expected cost and size of a node's result, in PostgreSQL's units. This planner makes no choices by
-// it. A PostgreSQL server that queries WALLE through postgres_fdw does.
+// Estimate is the expected cost and size of a node's result, in PostgreSQL's units. This planner does not use
+// estimates for its choices. They are for a PostgreSQL server that queries WALLE through postgres_fdw.
 type Estimate struct {
 	Startup, Total float64 // the cost until the first row, and until the last
 	Rows           float64
@@ -50,7 +50,7 @@ func (x *explainer) estimateInputs(n planNode) Estimate {
 	return e
 }
 
-// filtered is the estimate with a condition on the rows.
+// filtered returns the estimate for the rows that satisfy cond.
 func (e Estimate) filtered(cond expr) Estimate {
 	conds := conjuncts(cond)
 	e.Total += e.Rows * operatorCost * float64(len(conds))

@@ -29,7 +29,7 @@ type ExplainNode struct {
 // ExplainDetail is one line of detail about a step, such as Filter or Sort Key.
 type ExplainDetail struct{ Name, Text string }
 
-// ExplainActual is what happened in a step, all its loops together.
+// ExplainActual describes what happened in a step, summed over all its loops.
 type ExplainActual struct {
 	Startup, Total time.Duration // the time until the first row of each loop, and until its end
 	Rows, Loops    int64
@@ -93,7 +93,8 @@ type explainer struct {
 	err       error
 }
 
-// scansSeveral reports whether a plan has more than one scan. One in a WITH query counts for each of its readers.
+// scansSeveral reports whether a plan has more than one scan. A scan in a WITH query counts once for each reader of
+// that query.
 func scansSeveral(p planNode) bool {
 	scans, repeats := 0, false
 	read := map[any]int{}
@@ -110,8 +111,8 @@ func scansSeveral(p planNode) bool {
 	return scans > 1 || repeats
 }
 
-// textLeft subtracts the approximate length of a step's text, when printed at the given depth, from bytes. It returns
-// the remainder, or 0 if nothing remains.
+// textLeft estimates the length of a step's text when it is printed at the given depth, and subtracts that length from
+// the parameter bytes. It returns the remainder, or 0 if nothing remains.
 func (n *ExplainNode) textLeft(bytes, depth int) int {
 	const indentation = 16
 	bytes -= indentation * depth
@@ -140,7 +141,7 @@ func (x *explainer) node(n planNode) (planNode, *ExplainNode) {
 	return &instrumentedNode{planNode: n, actual: out.Actual}, out
 }
 
-// describe is node, but does not instrument n itself.
+// describe is like the method node, but does not instrument n itself.
 func (x *explainer) describe(n planNode) *ExplainNode {
 	if again, ok := x.steps[n]; ok {
 		return &again
@@ -154,7 +155,7 @@ func (x *explainer) describe(n planNode) *ExplainNode {
 	return out
 }
 
-// over describes a node with the given type name and inputs.
+// The method over describes a node with the given type name and inputs.
 func (x *explainer) over(name string, inputs ...*planNode) *ExplainNode {
 	out := &ExplainNode{Type: name}
 	for _, in := range inputs {
@@ -327,7 +328,7 @@ type instrumentedRelation struct {
 }
 
 func (w *instrumentedRelation) Scan(ctx context.Context, spec relation.ScanSpec) (Rows, error) {
-	spec.Prefilters = nil // every row is counted
+	spec.Prefilters = nil // without prefilters, every row is counted
 	if len(spec.Keys) == 0 || w.Desc().Key != nil && !spec.KeyLeads(w.Desc().Key) {
 		w.node.useIndexesOf(spec.Lookups)
 	}

@@ -24,8 +24,8 @@ import (
 // exposure marks a hidden id column that was selected only through *. It is zero for other columns.
 type exposure struct {
 	exposed bool
-	// uniqueIn is the table whose unique key the same * has listed, or 0. If it is set, the id is harmless in
-	// comparisons, because rows with different ids also differ in that key.
+	// uniqueIn identifies the id's table if the same * has also listed that table's unique key, and is 0 otherwise. If
+	// uniqueIn is set, the id is harmless in comparisons, because rows with different ids also differ in that key.
 	uniqueIn OID
 }
 
@@ -90,7 +90,7 @@ func aliasedColumns[C interface{ isExposed() bool }](columns []C, aliases int) [
 
 func (q *query) widthWithoutIDs() int { return len(aliasedColumns(q.columns, 0)) }
 
-// fit drops the exposed ids, unless the query has the expected width with them.
+// fit drops the exposed ids from the query's columns, unless the query already has the expected width.
 func (q *query) fit(width int) {
 	if len(q.columns) != width {
 		q.dropIDs()

@@ -24,7 +24,7 @@ type expr interface {
 	typ() OID
 	eval(f *frame) (Value, error)
 	String() string
-	// inputs returns the direct operands. with returns a copy of the node with other operands.
+	// inputs returns the direct operands. The method with returns a copy of the node that has other operands.
 	inputs() []expr
 	with(inputs []expr) expr
 }
@@ -79,8 +79,9 @@ func (c *column) eval(f *frame) (Value, error) { return f.row[c.index], nil }
 func (c *column) with([]expr) expr             { return c }
 func (c *column) String() string               { return "$row" + strconv.Itoa(c.index) }
 
-// outerColumn is a column of the row of an enclosing query, level frames further out. For an aggregate of that query,
-// slot points to the column's index, which is known only after that query's plan is built.
+// outerColumn is a column of the row of an enclosing query. The field level says how many frames further out that
+// query is. For an aggregate of that query, slot points to the column's index, which is known only after that query's
+// plan is built.
 type outerColumn struct {
 	leaf
 	level  int
@@ -141,7 +142,7 @@ func (p *paramRef) eval(f *frame) (Value, error) {
 	return f.run.args[p.number-1], nil
 }
 
-// typmodOf returns the modifier that is known of an expression's type, -1 if none.
+// typmodOf returns the type modifier of an expression, or -1 if none is known.
 func typmodOf(e expr) int32 {
 	switch e := e.(type) {
 	case *constant:

@@ -2,8 +2,9 @@ package query
 
 import "github.com/walle-log/walle/query/datum"
 
-// quantified is left op ANY/ALL (array). compare reads the current element from slot. For a membership test such as =
-// ANY, it looks left up in an index of the elements instead.
+// quantified is "left op ANY (array)" or "left op ALL (array)". The expression in the field compare reads the current
+// element from slot. For a membership test such as = ANY, the left operand is looked up in an index of the elements
+// instead.
 type quantified struct {
 	boolean
 	left    expr
@@ -19,7 +20,7 @@ type quantified struct {
 	list  Value // the array, if it is fixed and has been evaluated
 	known bool
 	last  *datum.Array      // the array of the previous comparison
-	index *datum.ValueIndex // an index of the elements of last
+	index *datum.ValueIndex // an index of the elements of that array
 }
 
 func newQuantified(left, array expr, compare *call2, slot *slot, all bool) *quantified {

@@ -9,7 +9,7 @@ import (
 // arrayExpr is ARRAY[…]. If the elements are arrays, the result has one more dimension.
 type arrayExpr struct {
 	args []expr
-	elem OID // of the result, also when the arguments are arrays
+	elem OID // the result's element type, even if the arguments are arrays
 	t    OID
 }
 

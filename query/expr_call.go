@@ -16,9 +16,9 @@ import (
 type callExpr struct {
 	name   string // of the function or operator, for String
 	strict bool
-	// volatile calls are neither folded nor pushed into a scan.
+	// The field volatile marks a call that is neither folded nor pushed into a scan.
 	volatile bool
-	// immutable calls depend on nothing but their arguments, so an index may have them.
+	// The field immutable marks a call that depends only on its arguments, so an index may contain it.
 	immutable bool
 	// usesSession marks a call that reads the session or its catalog. expensive marks a call that may take long even
 	// for small arguments.

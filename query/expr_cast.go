@@ -45,8 +45,8 @@ func (r *relabel) String() string      { return r.arg.String() + "::" + datum.Ty
 func (r *relabel) inputs() []expr      { return []expr{r.arg} }
 func (r *relabel) with(in []expr) expr { return &relabel{arg: in[0], t: r.t, typmod: r.typmod} }
 
-// textCast converts through the text form: the output function of one type, the input
-// function of the other.
+// textCast converts a value through its text form: it calls the output function of one type, and then the input
+// function of the other type.
 type textCast struct {
 	arg expr
 	t   OID

@@ -30,7 +30,7 @@ func (c *callExpr) isNow() bool { return c.name == "now" || c.name == "transacti
 // computes the parts that do not depend on the row only once.
 func ownCopy(e expr, r *run) expr { return copyExpr(e, r, false) }
 
-// copyExpr is ownCopy. inFixed says that e is within a part that is computed only once.
+// copyExpr implements ownCopy. inFixed says that e is within a part that is computed only once.
 func copyExpr(e expr, r *run, inFixed bool) expr {
 	switch {
 	case isConstantOrParam(e):

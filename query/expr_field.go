@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// fieldSelect is (record).name, of a record that exists only when it is evaluated.
+// fieldSelect is (record).name, for a record whose fields are available only by evaluating it.
 type fieldSelect struct {
 	arg   expr
 	index int
@@ -26,7 +26,8 @@ func (s *fieldSelect) eval(f *frame) (Value, error) {
 	if err != nil || v.IsNull() {
 		return Value{}, err
 	}
-	// A column of a UNION has the shape of its first query, but the others may return any record.
+	// A record column of a UNION has the shape of the UNION's first query, but the later queries may return records of
+	// any shape.
 	if r := v.Record(); s.index < len(r.Types) && (r.Fields[s.index].IsNull() || isHeldAlike(r.Types[s.index], s.t)) {
 		return r.Fields[s.index], nil
 	}

@@ -14,7 +14,7 @@ func indexExprs(list []expr) *exprIndex {
 	return x
 }
 
-// add gives e a place, unless the same expression has one.
+// add records the position of e, unless an identical expression already has a position.
 func (x *exprIndex) add(e expr, place int) {
 	if x.places == nil {
 		x.places = map[string]int{}
@@ -41,7 +41,7 @@ func (x *exprIndex) find(e expr) int {
 // maxNodes is the size up to which find compares the sizes of expressions before their strings.
 const maxNodes = 1000
 
-// countNodes counts the parts of e, up to most.
+// countNodes counts the nodes of e, but stops at the given limit.
 func countNodes(e expr, most int) int {
 	n := 0
 	walk(e, func(expr) bool {

@@ -31,7 +31,7 @@ var intOps = map[string]intOp{
 
 var int4Ops = map[string]intOp{"+": int4Sum, "-": int4Difference, "*": int4Product}
 
-// intOpOf returns the intOp that an operator is over operands of these types.
+// intOpOf returns the intOp that implements an operator for operands of the given types.
 func intOpOf(name string, left, right OID) intOp {
 	op := intOps[name]
 	narrow := func(t OID) bool { return t == datum.Int2OID || t == datum.Int4OID }

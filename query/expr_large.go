@@ -90,7 +90,7 @@ func (c *callExpr) detach(r *run, bytes int64, fn func(*builtins.Call) (Value, e
 	}
 	own := c.info
 	own.Statement, c.info.Memo = &r.Statement, builtins.Memo{}
-	// A result of fixed size, as from length() or a comparison.
+	// A result of fixed size, such as that of length() or of a comparison, needs no reservation.
 	if t := datum.TypeInfo(own.Result); t != nil && t.Len > 0 {
 		bytes = 0
 	}

@@ -19,7 +19,8 @@ type junction struct {
 	args []expr
 }
 
-// newJunction makes a junction, or the constant that decides it whatever the others are.
+// newJunction makes a junction. If one operand is a constant that decides the result, it returns that constant
+// instead.
 func newJunction(or bool, args []expr) expr {
 	for _, a := range args {
 		if c, ok := a.(*constant); ok && !c.value.IsNull() && c.value.Bool() == or {
@@ -117,7 +118,7 @@ func (n *negation) String() string      { return "(NOT " + n.arg.String() + ")" 
 func (n *negation) inputs() []expr      { return []expr{n.arg} }
 func (n *negation) with(in []expr) expr { return &negation{arg: in[0]} }
 
-// nullTest is IS [NOT] NULL. A row is null if all its fields are, not null if none is.
+// nullTest is IS [NOT] NULL. A row IS NULL if all its fields are null, and IS NOT NULL if none of them is null.
 type nullTest struct {
 	boolean
 	arg expr
@@ -220,7 +221,8 @@ func (d *distinctTest) with(in []expr) expr {
 	return &distinctTest{equal: d.equal.with(in).(*call2), not: d.not}
 }
 
-// caseExpr is CASE. With an operand, each condition is already the comparison with it.
+// caseExpr is CASE. For the form CASE x WHEN …, the analyzer has already turned each WHEN value into a comparison with
+// x.
 type caseExpr struct {
 	conds    []expr
 	results  []expr
@@ -323,7 +325,7 @@ func (x *extreme) String() string {
 func (x *extreme) inputs() []expr      { return x.args }
 func (x *extreme) with(in []expr) expr { return &extreme{args: in, t: x.t, sign: x.sign} }
 
-// nullIf is NULLIF: the first operand unless the comparison says that they are equal.
+// nullIf is NULLIF. It returns null if its two operands are equal, and otherwise the first operand.
 type nullIf struct {
 	arg   expr
 	equal expr

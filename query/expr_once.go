@@ -7,7 +7,7 @@ import "strconv"
 // shared instead. A volatile operand must have one value for all comparisons. And the copies of a large operand would
 // multiply with each nested form.
 
-// maxCopied is the number of parts from which an operand is large.
+// maxCopied is the number of nodes at which an operand starts to count as large.
 const maxCopied = 500
 
 func isLargeOperand(e expr) bool { return countNodes(e, maxCopied) == maxCopied }
@@ -29,7 +29,8 @@ func (d *draws) share(operand expr) expr {
 	})
 }
 
-// around wraps a form so that its shared operands are evaluated once. It returns the form unchanged if there are none.
+// The method around wraps a form so that its shared operands are evaluated once. It returns the form unchanged if it
+// has no shared operands.
 func (d draws) around(form expr) expr {
 	if len(d) == 0 {
 		return form

@@ -14,8 +14,8 @@ import (
 type rowExpr struct {
 	args  []expr
 	names []string // nil for ROW(…): f1, f2 …
-	// aliases are the query's names for the columns of a relation. (row).name and (row).* use aliases, whereas the
-	// record value carries names.
+	// The field aliases holds the query's names for the columns of a relation. (row).name and (row).* use these
+	// aliases, whereas the record value carries the original names from the field names.
 	aliases []string
 	// padded is set for the row of a relation on the nullable side of an outer join. Where the join found no match,
 	// the whole row is null.

@@ -34,7 +34,8 @@ func queryOf(e expr) *query {
 	return nil
 }
 
-// reads is like contains, but also tests the columns of the current row that subqueries within e read.
+// The function reads is like the function contains, but also tests those columns of the current row that are read by
+// subqueries within e.
 func reads(e expr, match func(expr) bool) bool {
 	return contains(e, func(e expr) bool {
 		q := queryOf(e)
@@ -55,7 +56,8 @@ func (s subplan) each(f *frame, visit func(row []Value) (bool, error)) error {
 	return eachRow(s.q.plan, f.run, f, visit)
 }
 
-// single returns a value for the only row of the query: null without a row, and an error with two.
+// single applies valueOf to the only row of the query. It returns null if the query has no row, and an error if it has
+// several.
 func (s subplan) single(f *frame, valueOf func(row []Value) Value) (Value, error) {
 	return s.once(f, func() (out Value, err error) {
 		found := false
@@ -114,7 +116,8 @@ func (x *existsQuery) eval(f *frame) (Value, error) {
 	})
 }
 
-// scalarQuery is a subquery as a value: null without a row, an error with two.
+// scalarQuery is a subquery that is used as a value. The value is null if the subquery has no row. Several rows are an
+// error.
 type scalarQuery struct {
 	subplan
 	t      OID
@@ -143,7 +146,8 @@ func (x *arrayQuery) eval(f *frame) (Value, error) {
 		var elems []Value
 		b := f.run.NewGrowingBudget("array").At(x)
 		err := x.each(f, func(row []Value) (bool, error) {
-			// Nested arrays multiply in size within too few rows for Tick to check for a cancellation.
+			// Nested arrays can become huge within a few rows, and Tick checks for a cancellation only after many
+			// rows. So check here.
 			if large(row[0]) {
 				if err := f.run.Interrupted(); err != nil {
 					return false, err
@@ -162,7 +166,7 @@ func (x *arrayQuery) eval(f *frame) (Value, error) {
 	})
 }
 
-// quantifiedQuery is x op ANY/ALL (SELECT …); compare reads the query's row from slots.
+// quantifiedQuery is x op ANY/ALL (SELECT …). The expression in the field compare reads the subquery's row from slots.
 type quantifiedQuery struct {
 	boolean
 	subplan
@@ -213,8 +217,8 @@ func (x *quantifiedQuery) eval(f *frame) (Value, error) {
 	return x.searchRows(f, rows)
 }
 
-// rowQuery is (x, y) op (SELECT …): null without a row, an error with two. compare reads the
-// query's row from slots.
+// rowQuery is (x, y) op (SELECT …). The result is null if the subquery has no row, and several rows are an error. The
+// expression in the field compare reads the subquery's row from slots.
 type rowQuery struct {
 	boolean
 	subplan
@@ -247,7 +251,7 @@ func (x *rowQuery) eval(f *frame) (Value, error) {
 	return x.compare.eval(f)
 }
 
-// search compares with one row after the other.
+// search compares the left operand with one row of the subquery after the other.
 func (x *quantifiedQuery) search(f *frame, each func(func([]Value) (bool, error)) error) (Value, error) {
 	defer clearSlots(x.slots...)
 	result, unknown := datum.Bool(x.all), false

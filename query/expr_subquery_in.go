@@ -9,9 +9,9 @@ import (
 type hashedRows struct {
 	keys  map[string]struct{}
 	empty bool
-	// null says that some row contains a null, and so has no hash key. Such a row can still be ruled out by its other
-	// columns, so these rows are kept in nulls and compared one by one. all keeps every row, for a left operand that
-	// contains a null.
+	// The field null says that some row contains a null, and so has no hash key. Such a row can still be ruled out by
+	// its other columns, so these rows are kept in the list nulls, and compared one by one. The list all keeps every
+	// row, for a left operand that contains a null.
 	null       bool
 	nulls, all [][]Value
 	buf        []byte
@@ -49,7 +49,7 @@ func (x *quantifiedQuery) probe(f *frame) (Value, error) {
 }
 
 // firstHashed returns the subquery's hash table, and fills it at the first call. If the rows have to keep up with a
-// tail, the table starts empty, and hashed fills it.
+// tail, the table starts empty, and the method hashed fills it.
 func (x *quantifiedQuery) firstHashed(f *frame) (*hashedRows, error) {
 	return share(f.run, x.q, func() (*hashedRows, error) {
 		if fresh := f.run.refresher(x.q.plan); fresh != nil && !x.q.volatile {

@@ -48,9 +48,9 @@ func follows(p planNode) (found bool) {
 
 // tailUse describes how the tails below a step affect the step. It is zero if there are no tails.
 type tailUse struct {
-	follows bool // it may wait for entries
-	endless bool // its rows have no end
-	blocks  bool // it cannot pause while it waits, and go on later
+	follows bool // the step may wait for entries
+	endless bool // the step's rows have no end
+	blocks  bool // the step cannot pause while it waits, and go on later
 }
 
 // tailUses caches the result for each step that has been checked, since several steps may share an input.
@@ -80,7 +80,7 @@ func (seen tailUses) of(p planNode) (use tailUse, err error) {
 	return use, err
 }
 
-// overTails checks a step that reads tails. use is the combined tailUse of its inputs.
+// overTails checks a step that reads tails. The parameter use is the combined tailUse of the step's inputs.
 func (seen tailUses) overTails(p planNode, use tailUse, inputs []tailUse) (tailUse, error) {
 	switch n := p.(type) {
 	case rowStep, *projectSetNode, *cteNode, *withNode:

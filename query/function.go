@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// inOrder moves named arguments to their places. What is left out takes its default.
+// inOrder moves named arguments to their positions. An omitted argument takes its default.
 func (a *analyzer) inOrder(f *overload.Function, args []expr, names []string, at int32) ([]expr, error) {
 	if names == nil {
 		return args, nil
@@ -38,7 +38,7 @@ func (a *analyzer) inOrder(f *overload.Function, args []expr, names []string, at
 	return out, nil
 }
 
-// defaultArgument reads an expression of pg_proc.
+// defaultArgument parses and analyzes the default of an argument, which pg_proc stores as SQL text.
 func (a *analyzer) defaultArgument(sql string) (expr, error) {
 	tree, err := pg_query.Parse("SELECT " + sql)
 	if err != nil {
@@ -72,7 +72,8 @@ func (a *analyzer) applyFunction(f *overload.Function, args []expr, at int32) (e
 	return foldNull(e), nil
 }
 
-// errUnimplemented refuses one of PostgreSQL's functions, with a hint for those that finished programs call.
+// errUnimplemented returns the error for a function of PostgreSQL that WALLE lacks. It adds a hint for the functions
+// that existing programs are known to call.
 func errUnimplemented(f *overload.Function) *pgerror.Error {
 	err := pgerror.Unsupported("function %s", overload.Signature(f.Name, f.ArgTypes))
 	switch {

@@ -31,7 +31,7 @@ type groupLayout struct {
 	packed *groupPacker // nil until a row does not fit into memory
 }
 
-// newGroupLayout returns the layout for an aggregation. alone says that only one group exists at a time.
+// newGroupLayout returns the layout for an aggregation. The parameter alone says that only one group exists at a time.
 func newGroupLayout(n *aggNode, alone bool) groupLayout {
 	l := groupLayout{node: n, out: make([]Value, n.width+len(n.calls)+len(n.keys)+len(n.groupings))}
 	l.aggs = mapped(n.calls, func(c *aggCall) *aggInput { return newAggInput(c, alone) })

@@ -38,7 +38,7 @@ func (p *groupPacker) pack(row, keys []Value) []Value {
 	return p.narrow
 }
 
-// unpack is the inverse of pack. It stores the keys in keys.
+// unpack is the inverse of pack. It returns the row, and stores the row's keys in the slice keys.
 func (p *groupPacker) unpack(packed, keys []Value) []Value {
 	for k, i := range p.keys {
 		keys[k] = packed[i]

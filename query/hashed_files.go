@@ -11,7 +11,7 @@ import (
 // keep their order.
 type hashedFiles struct {
 	run *run
-	// How often the rows have been partitioned before. Each level uses other bits of the hash.
+	// depth is how often the rows have been partitioned before. Each level uses different bits of the hash.
 	depth   int
 	spilled *tempfile.Spilled
 	files   []*tempfile.RowFile // nil for a partition without rows

@@ -15,8 +15,8 @@ func equalityOf(e expr) (equality, bool) {
 	return equality{one, other}, ok && also
 }
 
-// equalities lists the pairs of columns that are equal in all rows of p. at is the position of p's first column in the
-// joined row.
+// equalities lists the pairs of columns that are equal in all rows of p. The parameter at is the position of p's first
+// column in the joined row.
 func equalities(p planNode, at int) []equality {
 	if n, ok := unfiltered(p).(*joinNode); ok && n.kind == innerJoin {
 		return n.equalities(nil, at)
@@ -63,8 +63,8 @@ func boundedColumn(e expr) (*column, bool) {
 // a.entry_id = b.entry_id imply b.entry_id > 5.
 func (a *analyzer) implied(conds []expr, equal []equality) []expr {
 	all := slices.Clone(conds)
-	var have *exprIndex             // an index of all, built at the first candidate
-	for i := 0; i < len(all); i++ { // what is added may imply more
+	var have *exprIndex             // an index of the list all, which is built at the first candidate
+	for i := 0; i < len(all); i++ { // a condition that this loop adds may imply further conditions
 		bounded, ok := boundedColumn(all[i])
 		if !ok {
 			continue
@@ -98,7 +98,8 @@ func (a *analyzer) implied(conds []expr, equal []equality) []expr {
 }
 
 // impliedByWhere returns the conditions on the join's sides that follow from conditions on its result. An outer join
-// also returns rows for which ON is false, and in those rows a bound on one column says nothing about the others.
+// also returns rows for which ON is false, and in those rows a bound on one column says nothing about the columns that
+// ON equates with it.
 func (a *analyzer) impliedByWhere(n *joinNode, conds []expr) []expr {
 	equal := n.equalities(conds, 0)
 	if n.kind == innerJoin {

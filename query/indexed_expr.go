@@ -24,7 +24,7 @@ import (
 // Limits of the expressions of an index.
 const (
 	maxIndexedParts = 100
-	maxIndexedBytes = 1 << 20 // the size of each value that they read or compute
+	maxIndexedBytes = 1 << 20 // the size of each value that the expressions read or compute
 )
 
 // IndexedExpr evaluates the expression and the condition of an index. One goroutine at a time uses it.
@@ -74,7 +74,7 @@ func (p *Planner) Indexed(ctx context.Context, value, where *pg_query.Node, rel 
 	return x, ctx.Err()
 }
 
-// check returns an error unless an index may have e, and notes its columns.
+// check returns an error unless e is allowed in an index. It also records the columns that e reads.
 func (x *IndexedExpr) check(e expr, part string) (err error) {
 	if countNodes(e, maxIndexedParts+1) > maxIndexedParts {
 		return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "index %s has more than %d parts", part, maxIndexedParts).WithHint(hintStore)
@@ -126,7 +126,8 @@ func checkIndexable(e expr, part string) error {
 	case *quantified:
 		immutable = isIndexable(e.compare)
 	case *arrayCast:
-		// An IN list for a varchar has such a cast. guarded cannot check the elements, so timestamptz is excluded.
+		// An IN list for a varchar column contains such a cast. The function guarded cannot check the elements of an
+		// array, so timestamptz is excluded.
 		immutable = isIndexable(e.elem) && e.elem.typ() != datum.TimestamptzOID
 	case *textCast:
 		immutable = slices.Contains(printedAlike, e.arg.typ()) && slices.Contains(parsedAlike, e.t)
@@ -155,8 +156,8 @@ func isIndexable(e expr) bool {
 	return !contains(e, func(e expr) bool { return checkIndexable(e, "") != nil })
 }
 
-// The types whose text form depends on no session setting. A timestamptz can depend on the time zone, but guarded
-// rejects such input.
+// These are the types whose text form depends on no session setting. The text of a timestamptz can depend on the time
+// zone, but the function guarded rejects such a text.
 var (
 	printedAlike = []OID{datum.TextOID, datum.VarcharOID, datum.BPCharOID, datum.Int2OID, datum.Int4OID, datum.Int8OID,
 		datum.NumericOID, datum.BoolOID, datum.UUIDOID, datum.InetOID, datum.JSONOID, datum.JSONBOID}
@@ -200,7 +201,7 @@ func FitsIndex(v Value) bool {
 	return len(v.Str()) <= maxIndexedBytes && (!large(v) || v.SizeUpTo(treeFactor*maxIndexedBytes) <= treeFactor*maxIndexedBytes)
 }
 
-// guard fails unless it admits the value of an expression.
+// guard is an expression that returns the value of its operand, and fails if that value is not allowed in an index.
 type guard struct {
 	expr
 	admits func(Value) bool
@@ -257,8 +258,8 @@ func (x *IndexedExpr) Eval(row []Value) (v Value, included bool, err error) {
 }
 
 // signature returns a canonical text of e. Expressions with equal signatures have equal values. The parts that do not
-// depend on the row are evaluated first, so data ->> $1 matches data ->> 'id' if $1 is 'id'. number returns the attnum
-// of a column.
+// depend on the row are evaluated first, so data ->> $1 matches data ->> 'id' if $1 is 'id'. The function number
+// returns the attnum of a column.
 func signature(e expr, f *frame, number func(column int) int) string {
 	return rewrite(withoutTextLabel(e), func(e expr) expr {
 		if c, ok := e.(*column); ok {
@@ -275,7 +276,7 @@ func signature(e expr, f *frame, number func(column int) int) string {
 	}).String()
 }
 
-// withoutTextLabel removes the cast with which an operator of text takes a varchar.
+// withoutTextLabel removes the cast from varchar to text that the analyzer inserts for an operator on texts.
 func withoutTextLabel(e expr) expr {
 	if r, ok := e.(*relabel); ok && r.t == datum.TextOID && r.arg.typ() == datum.VarcharOID {
 		return r.arg

@@ -11,7 +11,7 @@ import (
 
 // TailWaiter is implemented by a Session that has work to do while its statement waits for several tails.
 type TailWaiter interface {
-	// AwaitTails returns once it has received from ready. It may also end with relation.ErrPaused.
+	// AwaitTails returns once it has received from the channel ready. It may also end with relation.ErrPaused.
 	AwaitTails(ctx context.Context, ready <-chan struct{}) error
 }
 
@@ -31,7 +31,7 @@ type interleavedRows struct {
 	branches []branch // the branches that have not ended
 	turn     int
 	ready    relation.Poll
-	// polling is ctx with ready.
+	// The context polling is derived from ctx, and carries the channel ready as its relation.Poll.
 	ctx, polling context.Context
 }
 
@@ -139,7 +139,8 @@ func (n *appendNode) interleavedInputs(r *run, outer *frame) (Rows, error) {
 	return interleaved(r, branches)
 }
 
-// interleavedLateral returns the rows of a lateral join that follows one tail for each row of left. It closes left.
+// interleavedLateral returns the rows of a lateral join that follows one tail for each row of the left input. It
+// closes the left input.
 func (n *joinNode) interleavedLateral(left Rows, r *run, outer *frame) (Rows, error) {
 	branches, err := n.lateralBranches(left, r, outer)
 	if err := cmp.Or(err, left.Close()); err != nil {

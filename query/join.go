@@ -44,12 +44,12 @@ type joinSide struct {
 	follows bool      // it reads a tail
 	rows    [][]Value // the buffered rows, packed
 	whole   []Value   // scratch space for one unpacked row
-	size    int64     // the bytes that rows would take unpacked
+	size    int64     // the bytes that the buffered rows would take unpacked
 	full    bool      // no more rows fit into memory
-	batch   [][]Value // rows that were fetched from rest, but not returned yet
-	batches bool      // rest has just returned a row, and may have a batch
-	passed  int       // how many of rows have been returned
-	rest    Rows      // the input after rows; nil once it has ended
+	batch   [][]Value // rows that were fetched from the input rest, but not returned yet
+	batches bool      // the input rest has just returned a row, and may have a batch
+	passed  int       // how many of the buffered rows have been returned
+	rest    Rows      // the input after the buffered rows; nil once it has ended
 	kept    memory.Budget
 	sieves  []*sieve
 	filled  []*sieve // the sieves that have been filled
@@ -62,7 +62,7 @@ type joinSide struct {
 type joinPair struct {
 	left, right *joinSide
 	depth       int  // how often the sides have been partitioned
-	whole       bool // partitioning again would not make it smaller
+	whole       bool // partitioning the pair again would not make it smaller
 }
 
 // joinRows is the iterator of a join. It finds the matches of one passing row after the other, and then, in an outer
@@ -84,10 +84,10 @@ type joinRows struct {
 	passing *joinSide
 	table   *rowIndex // the hash table of the kept rows; nil without keys
 	matched []bool    // which kept rows have matched, if the join preserves that side
-	looked  int       // how far nextUnmatched has searched matched
+	looked  int       // how far nextUnmatched has searched the slice matched
 
 	candidates keptCandidates // replaces table in a join without keys
-	sharesKept bool           // kept outlives the join: see join_steady.go
+	sharesKept bool           // the kept side outlives the join: see join_steady.go
 
 	inRow bool  // a passing row is being matched
 	match int32 // the next kept row that may match the passing row, or -1
@@ -168,7 +168,8 @@ func (n *joinNode) joined(left, right Rows, r *run, outer *frame) (Rows, error) 
 	if err != nil {
 		return nil, cmp.Or(err, it.Close())
 	}
-	// A tail must not be narrowed by the other side's first rows, since more will come.
+	// Do not connect the links if a side is refreshed for a tail. The rows that this side has now must not narrow the
+	// tail, since more rows will be added later.
 	if n.narrows && pair.left.fresh == nil && pair.right.fresh == nil {
 		it.connect()
 	}
@@ -211,7 +212,8 @@ func (it *joinRows) begin(p joinPair) error {
 	return it.divide(p)
 }
 
-// read buffers rows until they take most bytes or memory is full. It reports whether the side has ended.
+// read buffers rows until their size reaches the limit in the parameter most, or memory is full. It reports whether
+// the side has ended.
 func (s *joinSide) read(r *run, most int64) (ended bool, err error) {
 	var packed []Value
 	for s.rest != nil && s.size < most && !s.full {
@@ -236,7 +238,7 @@ func (s *joinSide) add(packed []Value) {
 	s.size, s.full = s.size+size+int64(s.width-len(packed))*datum.Null.Size(), !s.kept.Fits(size)
 }
 
-// fetch takes a row of rest.
+// fetch takes the next row from the input s.rest.
 func (s *joinSide) fetch(ctx context.Context) (row []Value, more bool) {
 	if len(s.batch) == 0 && s.batches {
 		s.batch = relation.BatchOf(ctx, s.rest, math.MaxInt)
@@ -246,13 +248,13 @@ func (s *joinSide) fetch(ctx context.Context) (row []Value, more bool) {
 		return row, true
 	}
 	if s.batches = s.rest.Next(ctx); !s.batches {
-		s.batch = nil // even an empty one keeps the pages of the scan in memory
+		s.batch = nil // even an empty slice would keep the scan's pages in memory
 		return nil, false
 	}
 	return s.rest.Row(), true
 }
 
-// unpacked returns one of rows. It is valid until the next call.
+// unpacked returns buffered row i in its unpacked form. The result is valid until the next call.
 func (s *joinSide) unpacked(i int) []Value {
 	if s.whole == nil {
 		s.whole = make([]Value, s.width)
@@ -263,7 +265,7 @@ func (s *joinSide) unpacked(i int) []Value {
 // joinRowSize is the memory that the hash table needs for each row, in addition to the row itself.
 const joinRowSize = 64
 
-// keep makes kept the in-memory side of the join, and builds its hash table.
+// keep makes the given side the in-memory side of the join, and builds its hash table.
 func (it *joinRows) keep(kept, passing *joinSide) error {
 	it.kept, it.passing, it.inRow = kept, passing, false
 	passing.passed = 0
@@ -274,7 +276,7 @@ func (it *joinRows) keep(kept, passing *joinSide) error {
 	return it.indexKept()
 }
 
-// indexKept adds to the table the kept rows that it lacks.
+// indexKept adds the kept rows to the hash table, unless the table already has them.
 func (it *joinRows) indexKept() error {
 	kept := it.kept
 	if len(kept.keys) == 0 {
@@ -298,7 +300,8 @@ func (it *joinRows) indexKept() error {
 	return nil
 }
 
-// keyOf makes the key of a side's row; ok is false if a part of it is null, which equals nothing.
+// keyOf computes the hash key of a side's row. ok is false if a part of the key is null, because such a key equals no
+// other key.
 func (it *joinRows) keyOf(s *joinSide, row []Value) (ok bool, err error) {
 	it.f.row = row
 	it.key, ok, err = keyOver(it.node.keys, s.at > 0, &it.f, it.key[:0])

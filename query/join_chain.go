@@ -14,8 +14,8 @@ import (
 // chainLookup describes how a row of the previous step finds its matches in the steady side of a join (see
 // steadyScan).
 type chainLookup struct {
-	comparisons []comparison // their operands are over the scan's row, and their values over the joined row
-	conds       []expr       // the join's conditions; equalities come first, to keep rows away from the others
+	comparisons []comparison // their operands read the scan's row, and their values read the joined row
+	conds       []expr       // the join's conditions; equalities come first, to shield the other conditions
 }
 
 // newChainLookup returns nil if the steps cannot bypass the join. That is the case if the scan may fail for a row,
@@ -70,9 +70,9 @@ type chainRows struct {
 	f      frame
 
 	other   Rows
-	found   Rows      // the scan's rows for the current row of other
-	unread  *scanRows // the scan below found, until it has been narrowed
-	matched bool      // the current row of other has been returned, matched or padded
+	found   Rows      // the scan's rows for the other side's current row
+	unread  *scanRows // the scan below the iterator found, until that scan has been narrowed
+	matched bool      // the other side's current row has been returned, either matched or padded
 }
 
 func (it *chainRows) openScan() (*scanRows, error) {
@@ -134,7 +134,7 @@ func (it *chainRows) lookUp() (err error) {
 	if scan.mayNarrow() {
 		var all selection
 		for _, c := range it.lookup.comparisons {
-			s, _ := scan.locator(&it.f).compare(c) // the condition has the same error if a row reaches it
+			s, _ := scan.locator(&it.f).compare(c) // the condition raises the same error if a row reaches it
 			all.intersect(s)
 		}
 		scan.narrowInferred(all)

@@ -32,8 +32,8 @@ func (it *joinRows) divide(p joinPair) error {
 }
 
 // offerToSpill lets the node spill the side's rows while the statement is idle. The side must get no more rows.
-// tableBytes for each row stay in memory. A side without keys is not offered, since each passing row would read the
-// whole file.
+// tableBytes is the memory for each row that cannot be spilled. A side without keys is not offered, since each passing
+// row would then read the whole file.
 func (s *joinSide) offerToSpill(r *run, tableBytes int64) {
 	if len(s.keys) > 0 && s.kept.IsCounted() {
 		s.kept.Unspillable = tableBytes * int64(len(s.rows))
@@ -54,7 +54,7 @@ func filled(files []*tempfile.RowFile) (n int) {
 	return n
 }
 
-// of returns a copy of the side that reads its rows from one partition file.
+// The method of returns a copy of the side that reads its rows from one partition file.
 func (s *joinSide) of(r *run, file *tempfile.RowFile) *joinSide {
 	out := *s
 	out.rows, out.arena, out.rest, out.kept = nil, rowArena{}, file.LastRows(), r.NewBudget(s.kept.What).At(s.kept.Site)
@@ -147,7 +147,7 @@ func (it *joinRows) nextPiece() (more bool, err error) {
 	return false, nil
 }
 
-// alone reports whether the current passing row has to be returned as unmatched.
+// The method alone reports whether the current passing row has to be returned as unmatched.
 func (it *joinRows) alone() bool {
 	a := it.again
 	if a == nil {

@@ -9,8 +9,8 @@ import (
 // A program may rely on a join's lookup to keep rows away from an expression that would fail for them, such as a cast.
 // A link with that duty is the guard of its scan.
 //
-// The scan may be read before its guard has narrowed it only on trial: the read is undone if it fails (see try). After
-// a successful trial, the guard thins the buffered rows before any join sees them.
+// Until its guard has narrowed it, the scan may be read only on trial, which means that the read is undone if it fails
+// (see try). After a successful trial, the guard thins the buffered rows before any join sees them.
 
 // addGuards chooses the guards of a join. The candidate is the first link that looks up a key or an entry_id, unless
 // the statement names keys for that link's scan. If there is no such link, all links that look up by equalities are

@@ -21,9 +21,11 @@ type keptIndex interface {
 }
 
 const (
-	// A join builds no index for fewKept kept rows or less, nor before it has seen more than fewPassing passing rows.
+	// A join builds an index only if it has more than fewKept kept rows, and has seen more than fewPassing passing
+	// rows.
 	fewKept, fewPassing = 8, 2
-	// maxIndexed bounds the comparisons that a join indexes, since each takes memory for every kept row.
+	// maxIndexed bounds the number of comparisons that a join indexes, since each index takes memory for every kept
+	// row.
 	maxIndexed = 8
 )
 
@@ -71,7 +73,7 @@ func (it *joinRows) firstCandidate(row []Value) int32 {
 	return int32(min(len(kept.rows), 1)) - 1
 }
 
-// take returns the next of the rows, or -1.
+// take returns the number of the next candidate row, or -1.
 func (c *keptCandidates) take() int32 {
 	c.next++
 	if c.next > len(c.rows) {
@@ -80,7 +82,8 @@ func (c *keptCandidates) take() int32 {
 	return c.rows[c.next-1]
 }
 
-// computes reports whether an expression over the joined row reads columns of the side, and no others.
+// computes reports whether an expression over the joined row reads columns of this side, and no columns of the other
+// side.
 func (s *joinSide) computes(e expr) bool {
 	low, high, reads := columnRange(e)
 	return reads && low >= s.at && high < s.at+s.width
@@ -152,7 +155,7 @@ func (it *joinRows) keptValues(e expr) (values []Value, ok bool) {
 	return values, true
 }
 
-// keptUnion has the candidates of any of its parts.
+// keptUnion is an index whose candidates are the union of the candidates of its parts.
 type keptUnion []keptIndex
 
 func (u keptUnion) find(f *frame, rows []int32) (_ []int32, ok bool) {
@@ -215,7 +218,7 @@ type keptRanges struct {
 	call   builtins.Call
 }
 
-// keptBound is an inequality. Its operand is over a kept row, and its value over the passing row.
+// keptBound is an inequality. Its operand is computed from a kept row, and its value from the passing row.
 type keptBound struct {
 	comparison
 	order   builtins.Ordering // compares an operand with a value
@@ -237,7 +240,7 @@ func orderOfKept(c comparison) (_ builtins.Ordering, ok bool) {
 	return builtins.OrderOf(t, c.t)
 }
 
-// build builds the tree. Before the call, best in each bound holds the operand of each kept row.
+// build builds the tree. Before the call, the slice best of each bound must hold the operand of each kept row.
 func (r *keptRanges) build() *keptRanges {
 	lead := r.bounds[0]
 	r.leaves = make([]int32, len(lead.best))

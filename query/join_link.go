@@ -17,13 +17,13 @@ import (
 // time.
 type link struct {
 	join   *joinRows
-	long   *joinSide // the side that contains scan and target
+	long   *joinSide // the side that contains the link's scan and its target
 	short  joinSource
 	scan   *scanRows  // nil if the link only thins
 	terms  []term     // their operands read the scan's row, and their values read the joined row
 	target joinSource // zero if the link only narrows
-	// conds are the conditions that thin target. If the link has a scan, they are the equalities that the scan looks
-	// up for the join's other side.
+	// conds lists the conditions by which the link thins its target. If the link has a scan, they are the equalities
+	// that the scan looks up for the join's other side.
 	conds []expr
 	byKey bool // one of conds is on the key or on entry_id
 	tried bool
@@ -35,7 +35,8 @@ type joinSource struct {
 	places map[int]int // maps a column of the joined row to its position in this side's rows
 }
 
-// sources returns a side, and the relations joined in it that the conditions read.
+// sources returns a joinSource for the side itself. If the side is a join, it also returns one for each of that join's
+// relations that the conditions read.
 func (it *joinRows) sources(side *joinSide) []joinSource {
 	list, read := []joinSource{{side, map[int]int{}}}, columnSet{}.with(it.node.conds...)
 	for _, index := range side.columns {
@@ -52,7 +53,8 @@ func (it *joinRows) sources(side *joinSide) []joinSource {
 	return list
 }
 
-// addLinks adds the links from the source short to the other side of the join. That side is targets[0].
+// addLinks adds the links that lead from the given short source to the other side of the join. That other side is
+// targets[0].
 func (it *joinRows) addLinks(short joinSource, targets []joinSource) {
 	long := targets[0].joinSide
 	for _, cond := range it.node.conds {
@@ -104,8 +106,8 @@ func (l *link) known(conds []expr) []expr {
 
 func (s joinSource) has(column int) bool { _, ok := s.places[column]; return ok }
 
-// overScan rewrites a term in terms of the link's scan, and drops the parts that the scan cannot answer. If the link
-// has no scan yet, it takes the first one that can answer a part.
+// overScan rewrites a term so that it reads the rows of the link's scan, and drops the parts that the scan cannot
+// answer. If the link has no scan yet, it takes the first scan that can answer a part.
 func (l *link) overScan(t term, stops func(expr) bool) term {
 	for i, part := range t.parts {
 		t.parts[i] = l.overScan(part, stops)

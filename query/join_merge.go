@@ -9,7 +9,7 @@ type joinMerge struct {
 	right mergeKey  // its values are unique
 	side  *joinSide // the right side
 	row   []Value   // the current row of side; nil before the first and after the last
-	value Value     // the value of the right key for row
+	value Value     // the value of the right key in that row
 	ended bool      // the right side has ended
 }
 

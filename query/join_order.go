@@ -63,7 +63,8 @@ func maybeConnectedFirst(n *joinNode, hints []hint) (_ planNode, ok bool) {
 	return &projectNode{input: c.groups[0].plan, exprs: c.columnsIn(c.groups[0])}, c.moved
 }
 
-// rank orders conditions as the written joins evaluate them: join by join, and the keys that cannot fail first.
+// rank returns a sort key that orders conditions as the written joins evaluate them. That order goes join by join, and
+// within a join the equalities that cannot fail come first.
 func (c chainCond) rank() int {
 	rank := 3 * bits.Len64(uint64(c.needs))
 	switch {
@@ -75,8 +76,8 @@ func (c chainCond) rank() int {
 	return rank
 }
 
-// collect adds the relations of p to the chain, but at most room of them. frames counts the frameNodes around p, which
-// the new joins will not have.
+// collect adds the relations of p to the chain. The parameter room limits how many it adds. The parameter frames
+// counts the frameNodes around p, which the new joins will not have.
 func (c *joinChain) collect(p planNode, width, frames, room int) {
 	switch n := p.(type) {
 	case *frameNode:
@@ -88,7 +89,8 @@ func (c *joinChain) collect(p planNode, width, frames, room int) {
 			c.collect(n.right, n.rightWidth, frames, 1)
 			for _, cond := range n.conds {
 				needs := c.readBy(cond)
-				// The join's other conditions may protect it from rows for which it fails.
+				// This condition may fail for some rows, and the join's other conditions may be keeping those rows
+				// away from it.
 				if _, isKey := n.keyOf(cond); !isKey && mayRejectRow(cond) {
 					needs = c.readBy(conjunction(n.conds))
 				}

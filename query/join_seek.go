@@ -51,10 +51,10 @@ func (it *joinRows) seek() {
 	}
 }
 
-// isIdle reports whether a link has nothing to do now. That includes the links of a join that has begun, since it may
-// have moved its rows to files.
+// isIdle reports whether a link has nothing to do now. The links of a join that has begun are always idle, since that
+// join may have moved its rows to files.
 func (l *link) isIdle() bool {
-	// Reading the short side now lets it thin the target while the target is read.
+	// If the short side is read now, the link can later thin the target while the target is being read.
 	prepares := l.scan == nil && l.short.rest != nil && l.target.mayTry()
 	return l.tried || l.short.begun || !prepares && !l.mayThin() && (l.scan == nil || !l.scan.mayNarrow())
 }
@@ -99,7 +99,8 @@ func (it *joinRows) connect() {
 	it.addGuards()
 }
 
-// These costs sort a side after all sides with a real estimate, since reading one of those first may narrow it.
+// These costs rank a side after all sides that have a real estimate, since reading one of those sides first may narrow
+// this side.
 const (
 	costGuarded = 1e30 // the side may fail unless it is narrowed first
 	costRewound = 1e60 // a trial read of the side has been undone
@@ -144,16 +145,16 @@ func (s *joinSide) cost(onTrial bool) (entries float64) {
 	return entries + min(entries, 1) // rank a join after its last relation, which may have fewer rows
 }
 
-// readAhead reads the side ahead, and reports whether a link can use it: the side has ended without an error, or was
-// read on trial. An error is deferred until the rows before it have been returned, because under a LIMIT the join may
-// never reach it.
+// readAhead reads the side ahead, and reports whether a link can use the side. That is the case if the side has ended
+// without an error, or was read on trial. An error is deferred until the rows before it have been returned, because
+// under a LIMIT the join may never reach the error.
 func (s *joinSide) readAhead(r *run, all []*link) bool {
 	if s.mayTry() {
 		s.try(r, all)
 		return true
 	}
 	ended, err := s.read(r, joinAhead)
-	if ended && err != nil { // an error without the end is a cancellation, which the next read reports too
+	if ended && err != nil { // an error before the side's end is a cancellation, which the next read reports too
 		s.rest = &valuesRows{base: base{err: err}}
 	}
 	return ended && err == nil

@@ -12,8 +12,8 @@ import (
 
 // sieve is a Bloom filter with a single hash function. It tells a scan below a join which values of a key the other
 // side has. The scan then drops most rows without a match, before it decodes their columns and before lower joins
-// process them. A condition on the last relation of a query thus reduces the first one, whatever the order of the
-// joins.
+// process them. A condition on the last relation of a query thus reduces the rows of the first relation, whatever the
+// order of the joins.
 //
 // A scan takes its prefilters when it begins, which is before the join knows which side it keeps. So both sides get
 // sieves that admit everything, and the join later fills those of the passing side. Workers may be reading a sieve at
@@ -50,7 +50,8 @@ func (it *joinRows) fillSieves(kept, passing *joinSide) {
 				return
 			}
 			it.f.row = kept.unpacked(i)
-			// After an error, either the join fails, or an earlier key of the row is null.
+			// Skip a key whose evaluation fails. In that case either the join itself fails, or an earlier key of the
+			// row is null, so that the row matches nothing.
 			if v, err := kept.keys[s.key].eval(&it.f); err == nil {
 				word, bit := bitOf(v, set)
 				*word |= bit

@@ -24,14 +24,15 @@ type steadyJoin struct {
 	ticks  int  // run.Ticks when the last step began
 	chains bool // a step with a single row may bypass the join
 
-	// The join and its passing side as they are before a step. first.kept is nil until the steady side has been read.
+	// These fields hold the state of the join and of its passing side at the start of a step. first.kept is nil until
+	// the steady side has been read.
 	first        joinRows
 	firstPassing joinSide
 	passing      joinSide // the passing side of the current step; steps never overlap
 }
 
-// The cost of starting a step's lookup, with and without a join, as the number of entries that can be hashed in that
-// time.
+// These constants are the costs of starting a step's lookup, with and without a join. The unit is the time that it
+// takes to hash one entry.
 const joinedLookup, chainedLookup = 80, 36
 
 // markSteady marks the topmost join of the recursive step, if it joins the previous step's rows with a scan. It does
@@ -75,7 +76,7 @@ func (n *joinNode) maybeOpenStep(r *run, outer *frame) (rows Rows, ok bool, err 
 		r.keep(n.steady, &steadyJoin{ticks: r.Ticks, chains: n.steady.chain != nil})
 		return nil, false, nil
 	}
-	s.spent += int64(r.Ticks - s.ticks) // without an index, a step passes all rows
+	s.spent += int64(r.Ticks - s.ticks) // without an index, a step examines all rows
 	s.ticks = r.Ticks
 	if s.isDue(n.steady.scan.rel, r) {
 		s.read(n, r)
@@ -118,7 +119,7 @@ func (s *steadyJoin) read(n *joinNode, r *run) {
 	s.first, s.firstPassing = *it, *passing
 }
 
-// open returns a join that has begun, with the kept side of all steps.
+// open returns the join for one step. The join has already begun, and shares its kept side with all other steps.
 func (s *steadyJoin) open(n *joinNode, r *run, outer *frame) (Rows, error) {
 	rows, err := n.input(1-n.steady.side).open(r, outer)
 	if err != nil {

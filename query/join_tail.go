@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// keepFresh prepares the side that is joined with a tail. If the side reads a stream, it starts empty, and refresh
-// reads its rows. Otherwise keepFresh opens it.
+// keepFresh prepares the side that is joined with a tail. If the side reads a stream, it starts empty, and the method
+// refresh later reads its rows. Otherwise keepFresh opens the side now.
 func (it *joinRows) keepFresh(side *joinSide, plan planNode) (err error) {
 	if !side.all {
 		side.fresh = it.f.run.refresher(plan)
@@ -17,7 +17,7 @@ func (it *joinRows) keepFresh(side *joinSide, plan planNode) (err error) {
 	return err
 }
 
-// open gives a side that has no rows yet those of a plan.
+// open opens a plan as the input of a side that has no rows yet.
 func (s *joinSide) open(plan planNode, f *frame) error {
 	rows, err := plan.open(f.run, f.outer)
 	if err == nil {
@@ -51,7 +51,8 @@ func (it *joinRows) refresh(row []Value) error {
 }
 
 // lookUp reads only the kept rows that may match a row of the tail. It does so if an index finds them, and only while
-// lookups are cheaper than reading the whole side. Without it, each small page of the tail would read the whole table.
+// lookups are cheaper than reading the whole side. Without such lookups, each small page of the tail would read the
+// whole table.
 func (it *joinRows) lookUp(row []Value) (done bool, err error) {
 	side := it.kept
 	if affords, err := side.fresh.affordsLookup(); !affords {

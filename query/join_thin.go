@@ -1,8 +1,8 @@
 package query
 
-// thin drops each buffered row of the target that satisfies conds with no row of the short side. It returns the number
+// thin drops each buffered row of the target that matches no row of the short side under conds. It returns the number
 // of comparisons that it made. A row for which a condition raises an error is kept, so that the join reports the
-// error. After most comparisons, all remaining rows are kept.
+// error. Once the comparisons reach the limit in the parameter most, all remaining rows are kept.
 func (l *link) thin(all []*link, most float64, conds ...expr) (compared float64) {
 	it, split := l.join, joinNode{leftWidth: l.join.node.leftWidth}
 	split.setConds(conds)
@@ -80,7 +80,8 @@ func (l *link) thinningBudget(all []*link) (most float64) {
 		switch {
 		case other.scan == nil || !other.scan.mayNarrow():
 		case other.scan == short && !other.tried && isStopped(mayRejectRow, other.long.keys...):
-			// That lookup may keep rows of the short side away from a cast, so do not thin before it.
+			// The other link's lookup may keep rows of the short side away from a cast, so do not thin before that
+			// lookup has run.
 			return 0
 		case other.scan != short && other.scan != target:
 			most = max(most, least+perEntry*other.scan.candidates())

@@ -41,7 +41,8 @@ func hashOfKey(key []byte) uint32 {
 	return uint32(maphash.Comparable(keySeed, n/slotsPerLine)*slotsPerLine + n%slotsPerLine)
 }
 
-// find returns the number of a key, -1 if it has none, and its hash for add.
+// find returns the number of a key, or -1 if the table lacks the key. It also returns the key's hash, which the caller
+// passes to add.
 func (t *keyTable) find(key []byte) (number int, hash uint32) {
 	hash = hashOfKey(key)
 	mask := uint32(len(t.slots) - 1)
@@ -53,7 +54,8 @@ func (t *keyTable) find(key []byte) (number int, hash uint32) {
 	return -1, hash
 }
 
-// add gives the next number to a copy of a key that find has not found.
+// add copies a key into the table, and gives it the next number. The caller must have checked with find that the key
+// is new.
 func (t *keyTable) add(key []byte, hash uint32) {
 	if 2*len(t.keys) >= len(t.slots) {
 		t.reserve(max(len(t.slots), 4))

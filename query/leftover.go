@@ -22,7 +22,7 @@ type leftoverOf[T any] interface {
 	leftover
 }
 
-// forgetLeftovers leaves nothing in the plan that refers to r.
+// forgetLeftovers removes all references to r from the plan.
 func (r *run) forgetLeftovers() {
 	for _, part := range r.leftovers {
 		part.forget()
@@ -65,7 +65,7 @@ func isCollected(part leftover) bool {
 	return isWeak && w.isCollected()
 }
 
-// in returns the builtins.Call for evaluating c in the run r.
+// The method in returns the builtins.Call for evaluating c in the run r.
 func (c *callExpr) in(r *run) *builtins.Call {
 	if c.info.Statement != &r.Statement {
 		c.info.Statement = &r.Statement

@@ -12,7 +12,7 @@ import (
 type lookupDebt struct {
 	spent int64 // the cost of the lookups so far, in small entries read
 	limit int64 // 0 until the entries have been counted
-	count int64 // of the entries
+	count int64 // the number of the relation's entries
 }
 
 // leastDebt is the cost that lookups must reach before the relation's entries are counted.
@@ -20,7 +20,7 @@ const leastDebt = 2048
 
 // expectedRows returns how many rows to preallocate before a scan is read into memory.
 func (d *lookupDebt) expectedRows(all *scanNode, r *run) int {
-	const roomPerRow = 1024 // several times the memory that is reserved, uncounted, for each row
+	const roomPerRow = 1024 // several times the uncounted memory that is preallocated for each row
 	if len(all.filter)+len(all.bounds) > 0 {
 		return 0
 	}

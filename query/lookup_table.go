@@ -13,7 +13,7 @@ import (
 
 // lookupTable has the packed rows of a lookup, in memory or in a file.
 type lookupTable interface {
-	// rows returns those with a key, in the order in which they were read.
+	// rows returns the rows that have the given key, in the order in which they were read.
 	rows(key []byte) Rows
 	// drop frees the table's part of the temporary file.
 	drop()
@@ -28,11 +28,11 @@ type memoryTable struct {
 // encodedRowSize is the approximate overhead of a row of a memoryTable, in bytes.
 const encodedRowSize = 40
 
-// errTableFull never reaches a client.
+// errTableFull says that the rows do not fit into a memoryTable. It never reaches a client.
 var errTableFull = errors.New("the rows of a subquery exceed work_mem")
 
-// readIntoMemory reads all rows into a memoryTable, with room preallocated for rows of them. The table's memory count
-// replaces that of the step's previous table.
+// readIntoMemory reads all rows into a memoryTable. The parameter rows is the number of rows to preallocate. The
+// table's memory count replaces that of the step's previous table.
 func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode, rows int) (*memoryTable, error) {
 	t, kept, arena := &memoryTable{}, r.NewBudget("subquery").At(of), rowArena{size: maxArena / 4}
 	t.reserve(rows)
@@ -134,7 +134,7 @@ func (t *fileTable) hash(key []byte) int64 { return int64(t.space.Hash(key)) }
 
 // write fills the file with count rows.
 func (t *fileTable) write(r *run, sorted Rows, count int64) error {
-	// The minimum rows of a page, so that the list of pages fits into work_mem.
+	// Give each page enough rows that the list of pages fits into work_mem.
 	leastRows := int(count * 16 / r.WorkMem)
 	var previous, fullAt int64
 	for fullCount := 0; sorted.Next(r.Ctx); {

@@ -54,7 +54,7 @@ func (a *analyzer) applyOperator(op *overload.Operator, left, right expr, at int
 	return overCast(e), err
 }
 
-// operand converts an operand or argument to what the operator or function takes.
+// operand converts an operand or an argument to the type that the operator or function takes.
 func (a *analyzer) operand(e expr, t OID, at int32) (expr, error) {
 	if datum.IsPolymorphic(t) || t == datum.AnyOID {
 		return a.anyType(e)

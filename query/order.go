@@ -112,7 +112,8 @@ func (o ordering) intoJoin(n *joinNode) (_ planNode, ok bool) {
 	return &out, true
 }
 
-// below returns the ordering over the inputs of a step; ok is false if it ends there.
+// The method below returns the ordering in terms of the inputs of a step. ok is false if the ordering cannot pass the
+// step.
 func (o ordering) below(p step) (_ ordering, ok bool) {
 	_, projects := p.(*projectNode)
 	_, isRowStep := p.(rowStep)
@@ -158,7 +159,7 @@ func keyBelow(p step, key sortKey, exact bool) (_ expr, ok bool) {
 	h := hint{cond: slotsAsColumns(key.e)}
 	if _, _, reads := columnRange(h.cond); !reads || contains(h.cond, isOuterColumn) || mayHaveEffects(h.cond) {
 		_, projects := p.(*projectNode)
-		return key.e, exact && !projects // such a key matters only if no column before it is unique
+		return key.e, exact && !projects // such a key matters only if no earlier sort key is unique
 	}
 	switch p.(type) {
 	case *filterNode, *windowNode:
@@ -168,7 +169,7 @@ func keyBelow(p step, key sortKey, exact bool) (_ expr, ok bool) {
 	return h.cond, ok
 }
 
-// inScanOrder is the atScan of an exact ordering.
+// inScanOrder serves as the function atScan of an exact ordering.
 func inScanOrder(n *scanNode, o ordering) *scanNode {
 	if n.follow && (o.path.isNested || o.keys[0].desc) || !n.hasOrder(o.keys) {
 		return nil
@@ -186,7 +187,7 @@ func inScanOrder(n *scanNode, o ordering) *scanNode {
 // checked too.
 func (n *scanNode) hasOrder(keys []sortKey) bool {
 	if !n.follow && slices.ContainsFunc(keys, func(k sortKey) bool { return isVolatile(k.e) }) {
-		return false // the sort must evaluate it
+		return false // the sort must evaluate this key
 	}
 	d := n.rel.Desc()
 	for _, k := range keys {

@@ -10,8 +10,8 @@ import (
 // The analyzer tells a sort about the LIMIT of its own query. This file finds other sorts whose first rows are all
 // that is needed.
 
-// limitSort passes the limit n to a sort below it, if each step between them returns one row for each input row. This
-// handles WITH TIES, and a LIMIT outside the subquery that has the ORDER BY.
+// limitSort passes the limit n to a sort below the limit, if each step between the two returns one row for each input
+// row. This handles WITH TIES, and a LIMIT outside the subquery that has the ORDER BY.
 func (s *simplifier) limitSort(n *limitNode, p planNode) planNode {
 	switch below := p.(type) {
 	case *projectNode, *frameNode, *dropColumnsNode:

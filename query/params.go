@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// maxParams is the most that Bind can carry.
+// maxParams is the greatest number of parameters that a Bind message can carry.
 const maxParams = 65535
 
 // A parameter without a declared type takes its type from the first use that needs one. With several uses, the order
@@ -28,7 +28,8 @@ type typing uint8
 const (
 	// plainTyping is for the later parts of a statement: the first use decides, and the others are casts.
 	plainTyping typing = iota
-	// lenientTyping takes WHERE before the select list, and each value of VALUES together with its column.
+	// lenientTyping analyzes WHERE before the select list, and analyzes each value of VALUES together with its target
+	// column.
 	lenientTyping
 	// strictTyping follows PostgreSQL. A use that is analyzed before the parameter has a type must later need exactly
 	// that type.
@@ -72,8 +73,9 @@ func inBestTyping[T any](p *Planner, analyze func(*analyzer) (T, error)) (T, err
 	return lenient, err
 }
 
-// takesFewerNumbers reports whether some parameter has an integer type in p, and a wider numeric type in other. For
-// example, in SELECT $1 + 1 … WHERE entry_id > $1, PostgreSQL makes $1 an int4, and so refuses ids from 2^31 on.
+// takesFewerNumbers reports whether some parameter has an integer type in p, and a wider numeric type in the other set
+// of parameters. For example, in SELECT $1 + 1 … WHERE entry_id > $1, PostgreSQL makes $1 an int4, and so refuses ids
+// from 2^31 on.
 func (p *params) takesFewerNumbers(other *params) bool {
 	widths := []OID{datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.NumericOID, datum.Float4OID, datum.Float8OID}
 	for i, t := range p.types[:min(len(p.types), len(other.types))] {
@@ -151,9 +153,9 @@ var widthOrders = [][]OID{
 	{datum.JSONBOID, datum.JSONOID},
 }
 
-// keepsValue reports whether a parameter of type source keeps all the information that a use as type target needs. A
-// driver converts the program's value to the parameter's type, so a date loses the time of day, and an integer loses
-// the zeros of '007'.
+// keepsValue reports whether a parameter of the source type keeps all the information that a use with the target type
+// needs. A driver converts the program's value to the parameter's type, so a date loses the time of day, and an
+// integer loses the zeros of '007'.
 func keepsValue(source, target OID) bool {
 	from, to := cmp.Or(datum.ElemType(source), source), cmp.Or(datum.ElemType(target), target)
 	if from == to || from == datum.TextOID || from == datum.VarcharOID || (datum.IsInteger(from) && datum.IsInteger(to)) {
@@ -170,7 +172,7 @@ func errInconsistent(ref *paramRef, source, target OID) error {
 		WithHint("Give each use a parameter of its own.")
 }
 
-// finish returns all types; a parameter that no context gave a type is an error.
+// finish returns the types of all parameters. It fails if no use of a parameter has given it a type.
 func (p *params) finish() ([]OID, error) {
 	for i, t := range p.types {
 		if t == 0 || t == datum.UnknownOID {

@@ -15,7 +15,7 @@ import (
 // at the top.
 type planNode interface {
 	open(r *run, outer *frame) (Rows, error)
-	// children are the inputs, for walking.
+	// children returns the node's inputs, for walking the plan.
 	children() []planNode
 	// estimate tells what the node is expected to cost and to return.
 	estimate(x *explainer) Estimate
@@ -29,7 +29,7 @@ type planNode interface {
 // leaves any other node unchanged, along with everything below it.
 type step interface {
 	planNode
-	// with returns a copy that has other inputs.
+	// The method with returns a copy of the step that has other inputs.
 	with(inputs []planNode) planNode
 	// needs returns the input columns that the step needs to produce the given output columns.
 	needs(columnSet) columnSet
@@ -37,10 +37,11 @@ type step interface {
 	pass(hint) (_ hint, ok bool)
 }
 
-// rowStep is a step that makes at most one row of each row of its only input, as soon as that row comes.
+// rowStep is a step with a single input that turns each input row into at most one output row, as soon as the input
+// row arrives.
 type rowStep interface {
 	step
-	// evaluates returns the expressions that it evaluates for each row.
+	// evaluates returns the expressions that the step evaluates for each row.
 	evaluates() []expr
 }
 
@@ -53,7 +54,7 @@ func unfiltered(p planNode) planNode {
 	return p
 }
 
-// eachRow opens a plan, and calls visit for its rows until that returns false or fails.
+// eachRow opens a plan, and calls visit for each row until visit returns false or fails.
 func eachRow(p planNode, r *run, outer *frame, visit func(row []Value) (more bool, err error)) (err error) {
 	rows, err := p.open(r, outer)
 	if err != nil {

@@ -23,7 +23,7 @@ type aggNode struct {
 	calls []*aggCall
 	keys  []expr
 	keep  []bool
-	// sets are the grouping sets, as indices into keys; one set of all keys for GROUP BY.
+	// sets lists the grouping sets, each as indexes into keys. A plain GROUP BY has one set with all keys.
 	sets [][]int
 	// groupings lists the keys of each GROUPING call.
 	groupings [][]int
@@ -41,7 +41,7 @@ func (n *aggNode) needs(columnSet) columnSet {
 	return append(columnSet{}, n.keep...).with(n.reads()...)
 }
 
-// reads returns the expressions over the input, of which some are nil.
+// reads returns the expressions that the node evaluates over its input. Some of them may be nil.
 func (n *aggNode) reads() []expr {
 	reads := slices.Clone(n.keys)
 	for _, c := range n.calls {
@@ -140,7 +140,7 @@ func (it *hashedGroups) Close() error {
 	return it.Backlog.Close()
 }
 
-// finished returns the rows of the groups. The node may spill them while the statement is idle, unless an aggregate
+// finished returns the rows of the groups. Those rows may be spilled while the statement is idle, unless an aggregate
 // still has to sort its input.
 func (w *groupWork) finished() *tempfile.Backlog {
 	ready := tempfile.NewBacklog(len(w.groups), func(i int) ([]Value, error) { return w.finish(w.groups[i], w.f) })
@@ -150,7 +150,8 @@ func (w *groupWork) finished() *tempfile.Backlog {
 	return ready
 }
 
-// newGroupWork returns the work for count of the node's grouping sets.
+// newGroupWork returns the groupWork for a range of the node's grouping sets. The parameters first and count give that
+// range.
 func newGroupWork(n *aggNode, f *frame, first, count int) *groupWork {
 	w := &groupWork{groupLayout: newGroupLayout(n, !n.grouped), f: f, sets: make([]setGroups, count), keys: make([]Value, len(n.keys))}
 	if n.grouped {

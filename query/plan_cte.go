@@ -15,7 +15,8 @@ type cte struct {
 	q       *query
 	depth   int  // the depth of its plan, including the WITH queries that it reads
 	uses    *int // the number of readers, shared with the copies that hints make
-	// materialized is AS MATERIALIZED, which keeps hints out. notMaterialized is AS NOT MATERIALIZED.
+	// The field materialized stands for AS MATERIALIZED, which keeps hints out of the query. notMaterialized stands
+	// for AS NOT MATERIALIZED.
 	materialized, notMaterialized bool
 	// volatile says that each execution may return different rows, so the query must run only once.
 	volatile bool
@@ -32,7 +33,7 @@ func (c *cte) varies() bool { return c.recursive != nil || c.q.correlated || len
 // isShared reports whether the query runs once, and keeps its rows for all readers.
 func (c *cte) isShared() bool { return *c.uses > 1 && (!c.varies() || c.volatile) }
 
-// cteNode reads a WITH query. Its plan was analyzed levels frames further out.
+// cteNode reads a WITH query. The field levels says how many frames further out that query was analyzed.
 type cteNode struct {
 	cte    *cte
 	levels int
@@ -60,8 +61,8 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 	if err := r.noteOpenedCTE(); err != nil {
 		return nil, err
 	}
-	// outer may end early. A hint can move an uncorrelated subquery further out than it was written, and such a
-	// subquery needs no frames.
+	// The chain of outer frames may end early. A hint can move an uncorrelated subquery further out than it was
+	// written, and such a subquery needs no frames.
 	for i := 0; i < n.levels && outer != nil; i++ {
 		outer = outer.outer
 	}
@@ -78,8 +79,8 @@ func (n *cteNode) open(r *run, outer *frame) (Rows, error) {
 	return &cteRows{of: shared}, nil
 }
 
-// noteOpenedCTE checks for a cancellation and for memory while a plan is being opened. That can take long, because
-// WITH queries that each read the previous one twice double the iterators at each level.
+// noteOpenedCTE checks for a cancellation and for a lack of memory while a plan is being opened. Opening can take
+// long: if each WITH query reads the previous one twice, the number of iterators doubles at each level.
 func (r *run) noteOpenedCTE() error {
 	r.openedCTEs++
 	if r.openedCTEs%stepsPerLook != 0 {
@@ -117,7 +118,7 @@ func (s *sharedRows) row(ctx context.Context, i int) (row []Value, ok bool) {
 
 func (s *sharedRows) Close() error { return s.in.Close() }
 
-// cteRows is one reader.
+// cteRows is the iterator of one reader of a shared WITH query.
 type cteRows struct {
 	of   *sharedRows
 	next int

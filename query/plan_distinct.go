@@ -9,12 +9,13 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// distinctNode drops rows whose keys have been seen. With on, only these expressions count.
+// distinctNode drops each row whose key has been seen before. For DISTINCT ON, the key consists of the expressions in
+// the field on.
 type distinctNode struct {
 	input   planNode
-	types   []OID             // the types of the leading columns, which are compared; nil with on
+	types   []OID             // the types of the leading columns, which are compared; nil for DISTINCT ON
 	on      []expr            // DISTINCT ON
-	sorted  bool              // the input is sorted by on
+	sorted  bool              // the input is sorted by the expressions of DISTINCT ON
 	endless bool              // the input has no end, so rows that went to files would never be returned
 	spilled *tempfile.Spilled // for EXPLAIN ANALYZE; or nil
 }

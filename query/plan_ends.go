@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// onlyEnds optimizes aggregates that are all min or max, over columns that rise along a scan or have an index. It
-// returns an input with only the first or last row that passes the filter. For other aggregates, it returns input
-// unchanged.
+// onlyEnds optimizes an aggregation that consists only of min and max, over columns that rise along a scan or have an
+// index. It returns a plan that reads only the first or the last row that passes the filter. For any other
+// aggregation, it returns the input unchanged.
 func onlyEnds(input planNode, calls []*aggCall) planNode {
 	if len(calls) == 0 {
 		return input
@@ -33,7 +33,7 @@ func onlyEnds(input planNode, calls []*aggCall) planNode {
 	}
 	switch first, last := indexedEnd(rows, calls[0]), indexedEnd(rows, calls[len(calls)-1]); {
 	case first == nil || last == nil || len(calls) > 2:
-		// Each such search reads all entries if the values are scattered.
+		// Allow at most two searches in indexes, because each search reads all entries if the values are scattered.
 		return input
 	case len(calls) == 1:
 		return first
@@ -47,8 +47,8 @@ func byArgument(input planNode, arg expr, atScan func(*scanNode, ordering) *scan
 	return ordering{keys: []sortKey{{e: arg}}, exact: true, entersSubqueries: true, entersWith: true, atScan: atScan}.push(input)
 }
 
-// hasOrderOf pushes an aggregate's argument down to the scan of input, and returns the result of test for that scan
-// and the rewritten argument. It returns false if no scan is reached.
+// hasOrderOf pushes an aggregate's argument down to the scan of the input. It then calls the function test with that
+// scan and the rewritten argument, and returns the result. It returns false if the argument reaches no scan.
 func hasOrderOf(input planNode, arg expr, test func(*scanNode, expr) bool) (ok bool) {
 	byArgument(input, arg, func(n *scanNode, o ordering) *scanNode { ok = test(n, o.keys[0].e); return nil })
 	return ok
@@ -77,7 +77,8 @@ func commonFilter(calls []*aggCall) (conds []expr, ok bool) {
 	return conjuncts(first), !mayHaveEffects(first) && !slices.ContainsFunc(calls, differs)
 }
 
-// risingArguments returns the arguments of the calls of one aggregate that are columns which increase along the scan.
+// risingArguments examines the calls of one aggregate, min or max. It returns those of their arguments that are
+// columns whose values increase along the scan.
 func risingArguments(aggregate string, calls []*aggCall, input planNode) (args []expr) {
 	rises := func(n *scanNode, e expr) bool {
 		if key := n.rel.Desc().Key; key != nil && key.Version > 0 && input != planNode(n) { // a hint may name a single key

@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// functionNode runs the functions of one FROM item. With ROWS FROM, the n-th row combines the n-th row of each
-// function.
+// functionNode runs the functions of one FROM item. With ROWS FROM, the n-th output row combines the n-th rows of all
+// functions.
 type functionNode struct {
 	calls      []*setCall
 	width      int // the columns of all calls, plus the ordinality

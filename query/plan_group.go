@@ -14,12 +14,12 @@ type sortedGroups struct {
 	f    frame
 	next int   // the index of the next grouping set
 	set  []int // the current grouping set
-	// all holds the packed input if there are several sets. A volatile input would otherwise give each set different
-	// rows.
+	// The buffer all holds the packed input if there are several grouping sets. A volatile input would otherwise give
+	// each set different rows.
 	all  *buffer
 	in   Rows // the packed rows in the order of the set; nil between two sets
 	keys []Value
-	more bool   // in is on a row that belongs to the next group
+	more bool   // the sorted input is on a row that belongs to the next group
 	last []byte // the key of the present group
 	key  []byte
 }

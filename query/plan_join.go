@@ -24,10 +24,11 @@ type joinNode struct {
 	lateral     bool
 	// lateralReads are the columns of the left side that a lateral right side reads.
 	lateralReads []expr
-	// leftColumns and rightColumns are those that the join or a step above reads. It keeps no others.
+	// leftColumns and rightColumns are the columns that the join or a step above it reads. The join keeps no other
+	// columns.
 	leftColumns, rightColumns columnSet
-	ordered                   bool // a joinChain has already ordered it
-	inferred                  bool // it has keys that the statement has not written for this join
+	ordered                   bool // a joinChain has already chosen the order of this join
+	inferred                  bool // the join has keys that the statement has not written for it
 	narrows                   bool // a short side may narrow the scans of the other side
 	gate                      joinGate
 	// leftFollows and rightFollows say which sides read a tail.
@@ -38,14 +39,16 @@ type joinNode struct {
 	steady *steadyScan
 
 	conds []expr // over the joined row
-	// keys and rest are conds split: equalities between the sides, and what remains.
+	// The conditions in conds are split into two lists: keys has the equalities between the sides, and rest has all
+	// other conditions.
 	keys []joinKey
 	rest []expr
-	// spilled is what goes into files, for EXPLAIN ANALYZE; or nil.
+	// spilled counts what the join writes to files, for EXPLAIN ANALYZE. It may be nil.
 	spilled *tempfile.Spilled
 }
 
-// joinKey is an equality between the two sides. right reads the right side's own row, and not the joined row.
+// joinKey is an equality between the two sides. Its right operand reads the right side's own row, and not the joined
+// row.
 type joinKey struct {
 	left, right expr
 }
@@ -100,7 +103,7 @@ func (n *joinNode) explain(x *explainer) *ExplainNode {
 	return out
 }
 
-// setConds fixes the conditions and finds the keys among them.
+// setConds sets the join's conditions, and finds the keys among them.
 func (n *joinNode) setConds(conds []expr) {
 	n.conds, n.keys, n.rest = conds, nil, nil
 	for _, c := range conds {
@@ -157,7 +160,7 @@ func (a *analyzer) pushIntoJoin(n *joinNode, conds []expr) planNode {
 		}
 	}
 	// A bound that is checked above the join can be pushed into its side as well. A row that loses its match through
-	// the bound is padded with nulls, and those fail the check above.
+	// the bound is padded with nulls, and those nulls fail the check above the join.
 	more := a.impliedByWhere(n, conds)
 	for _, c := range above {
 		if _, ok := boundedColumn(c); ok {

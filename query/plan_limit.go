@@ -76,7 +76,8 @@ func (n *limitNode) open(r *run, outer *frame) (Rows, error) {
 	return &limitRows{Rows: in, left: limit, skip: offset, ties: n.ties, f: frame{outer: outer, run: r}}, nil
 }
 
-// firstCounts evaluates LIMIT and OFFSET for a step below the limit, and returns their sum. That is 0 if all rows are needed.
+// firstCounts evaluates LIMIT and OFFSET for a step below the limit, and returns their sum. The sum is 0 if all rows
+// are needed.
 func firstCounts(counts []expr, f *frame) (sum, offset int64, err error) {
 	for i, e := range counts {
 		if e == nil {
@@ -127,7 +128,7 @@ func (it *limitRows) Next(ctx context.Context) bool {
 			return false
 		}
 		it.passed++
-		if bits.OnesCount64(it.passed) == 1 { // try to skip at powers of two only, since the input may not support it
+		if bits.OnesCount64(it.passed) == 1 { // try to skip only at powers of two, since the input may not support skipping
 			it.skip -= relation.Skip(it.Rows, it.skip-1)
 		}
 	}

@@ -15,14 +15,15 @@ import (
 // lookupNode runs the FROM and WHERE of a correlated subquery, where equalities connect the subquery with the
 // enclosing row.
 //
-// An example is EXISTS (SELECT FROM b WHERE b.x = a.x). For the first rows of a, the node searches b each time, with
-// the plan each. When those searches have cost enough, it reads b once with the plan all, and builds a hash table. The
-// choice is made at run time, since the number of enclosing rows is not known before.
+// An example is EXISTS (SELECT FROM b WHERE b.x = a.x). For the first rows of a, the node searches b once per row,
+// with the plan in the field each. When those searches have cost enough, the node reads all of b with the plan in the
+// field all, and builds a hash table. The choice is made at run time, since the number of enclosing rows is not known
+// before.
 type lookupNode struct {
 	each planNode  // finds the rows for one enclosing row
 	all  planNode  // reads the rows for all enclosing rows
-	keys []joinKey // left reads the enclosing rows, and right reads a row of all
-	rest []expr    // the other conditions that a row of all must satisfy
+	keys []joinKey // the left operands read the enclosing rows, the right ones the hashed rows
+	rest []expr    // the other conditions that a hashed row must satisfy
 
 	layout  rowLayout
 	key     []byte            // scratch space
@@ -44,7 +45,8 @@ func (n *lookupNode) explain(x *explainer) *ExplainNode {
 	return out
 }
 
-// newLookup plans the WHERE of a correlated subquery. from must not read an enclosing query itself.
+// newLookup plans the WHERE of a correlated subquery. The plan of the subquery's FROM must not itself read an
+// enclosing query.
 func (a *analyzer) newLookup(from planNode, width int, conds []expr) planNode {
 	n := &lookupNode{each: a.push(from, conds), layout: wholeRows(width)}
 	var own []expr
@@ -110,7 +112,7 @@ const (
 // lookup is the state of a lookupNode in a run.
 type lookup struct {
 	looked  int  // how many rows the single lookups have examined
-	buildAt int  // the table is built when looked reaches this
+	buildAt int  // the table is built when the count in looked reaches this number
 	large   bool // the rows exceed work_mem
 	table   lookupTable
 	watch   *streamWatch // detects that the table is stale, in a statement with a tail
@@ -271,7 +273,7 @@ func (it *lookedRows) Close() error {
 	return it.Rows.Close()
 }
 
-// keyOver appends the keys of one side to buf; ok is false if one is null, which equals nothing.
+// keyOver appends the keys of one side to buf. ok is false if one of the keys is null, because a null equals nothing.
 func keyOver(keys []joinKey, right bool, f *frame, buf []byte) (key []byte, ok bool, err error) {
 	for _, k := range keys {
 		e := k.left

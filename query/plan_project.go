@@ -80,7 +80,7 @@ type projectRows struct {
 
 	batched bool // see batch.go
 	buffer  relation.BatchBuffer
-	batch   [][]Value // the batch of in from which the rows in buffer were made
+	batch   [][]Value // the input's batch from which the rows in buffer were made
 	failed  error     // an error in a batch, for Next to report
 }
 

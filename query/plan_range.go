@@ -29,7 +29,7 @@ func (n *rangeNode) explain(x *explainer) *ExplainNode {
 	return out
 }
 
-// rangeOf returns the node that replaces an aggregation, nil if it has to be computed.
+// rangeOf returns a rangeNode that replaces an aggregation, or nil if the aggregation needs a scan.
 func rangeOf(n *aggNode) planNode {
 	scan, ok := n.input.(*scanNode)
 	if !ok || n.grouped || len(n.calls) == 0 || len(scan.filter) > 0 || scan.follow || scan.from != nil {

@@ -30,8 +30,8 @@ func (n *workTableNode) open(r *run, _ *frame) (Rows, error) {
 	return work.rows(), nil
 }
 
-// recursiveNode is WITH RECURSIVE: start, then step over the rows of the last step until
-// there are none. Without all, rows that were there before are dropped.
+// recursiveNode is WITH RECURSIVE. It runs the start query once, and then repeats the step query over the rows of the
+// previous round, until a round returns no rows. Without UNION ALL, it drops the rows that have occurred before.
 type recursiveNode struct {
 	start, step planNode
 	all         bool
@@ -61,10 +61,10 @@ type recursiveRows struct {
 	outer *frame
 	seen  map[string]struct{}
 	key   []byte
-	kept  memory.Budget // counts the memory of seen
+	kept  memory.Budget // counts the memory of the keys that have been seen
 	work  *buffer       // the rows of the previous step
 	made  *buffer       // the rows of the current step
-	rows  *bufferRows   // the reader of work
+	rows  *bufferRows   // the iterator over the previous step's rows
 	err   error
 }
 

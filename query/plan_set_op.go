@@ -76,8 +76,8 @@ func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]in
 	})
 }
 
-// takes decides about a left row that equals count unused right rows. It reports whether the row is returned, and how
-// many of those right rows remain for the next equal left row.
+// takes decides whether a left row is returned. The parameter count is the number of equal right rows that no left row
+// has used up yet. takes also returns how many of those right rows remain for the next equal left row.
 func (n *setOpNode) takes(count int) (taken bool, left int) {
 	there := count > 0
 	switch {

@@ -23,7 +23,7 @@ type sortKey struct {
 	nullsFirst bool
 }
 
-// sortKeysOf reads an ORDER BY clause, whose expressions analyze resolves.
+// sortKeysOf reads an ORDER BY clause, and calls the function analyze for each of its expressions.
 func sortKeysOf(clause []*pg_query.Node, analyze func(*pg_query.Node) (expr, error)) (keys []sortKey, _ error) {
 	for _, n := range clause {
 		e, err := analyze(n.GetSortBy().Node)
@@ -39,7 +39,7 @@ func sortKeysOf(clause []*pg_query.Node, analyze func(*pg_query.Node) (expr, err
 	return keys, nil
 }
 
-// distinctKeys drops the keys whose expression an earlier key has.
+// distinctKeys drops each key that has the same expression as an earlier key.
 func distinctKeys(keys []sortKey) (distinct []sortKey) {
 	var have exprIndex
 	for _, key := range keys {
@@ -138,7 +138,7 @@ func compareKeys(keys []sortKey, a, b []Value) int {
 	return 0
 }
 
-// sortNode sorts. With a limit right above it, it keeps only that many rows.
+// sortNode sorts its input. If a limit is directly above it, the node keeps only as many rows as the limit needs.
 type sortNode struct {
 	input   planNode
 	keys    []sortKey
@@ -240,7 +240,7 @@ func (n *sortNode) sorter(r *run, site any, most int) *firstRows {
 	return s
 }
 
-// sorted reads and closes in, and returns its rows in their order.
+// sorted reads and closes the input, and returns its rows in sorted order.
 func (n *sortNode) sorted(in Rows, f *frame, h *horizon) (Rows, error) {
 	width, err := n.collect(in, f, h)
 	if err := cmp.Or(err, in.Close()); err != nil {
@@ -266,8 +266,8 @@ func (it *paddedRows) Next(ctx context.Context) bool {
 	return it.left >= 0 || it.Rows.Next(ctx)
 }
 
-// collect feeds the rows of in to the horizon's sorter. It appends the computed sort keys to each row, and returns the
-// width of the rows without them.
+// collect feeds the rows of the input to the horizon's sorter. It appends the computed sort keys to each row, and
+// returns the width of a row without those keys.
 func (n *sortNode) collect(in Rows, f *frame, h *horizon) (width int, err error) {
 	var computed []expr
 	var wide []Value // a row with the computed keys appended
@@ -307,8 +307,8 @@ func (n *sortNode) collect(in Rows, f *frame, h *horizon) (width int, err error)
 	return width, cmp.Or(err, in.Err())
 }
 
-// keyColumns returns the column of each sort key. Keys that are not plain columns are returned in computed, and get
-// the columns from width on.
+// keyColumns returns the column of each sort key. It returns the keys that are not plain columns in the list computed.
+// Those keys get new columns, which follow the input's width columns.
 func (n *sortNode) keyColumns(width int) (at []int, computed []expr) {
 	for _, k := range n.keys {
 		if c, ok := k.e.(*column); ok {
@@ -332,8 +332,8 @@ type firstRows struct {
 // manyFirstRows is the LIMIT from which the memory of the kept rows matters.
 const manyFirstRows = 100
 
-// startAt makes the sorter drop the rows whose first key sorts before first. dropped is the number of such rows. The
-// sorter must be empty.
+// startAt makes the sorter drop the rows whose first key sorts before the given value. The parameter dropped is the
+// number of such rows. The sorter must be empty.
 func (s *firstRows) startAt(first *Value, dropped int) { s.first, s.most = first, s.most-dropped }
 
 func (s *firstRows) Len() int           { return len(s.rows) }
@@ -376,7 +376,7 @@ func (s *firstRows) offer(row []Value) error {
 		s.isSorted = false
 	}
 	s.forget(datum.RowSize(last))
-	// Not in the arena, since a later row may displace this one alone.
+	// Do not copy the row into the arena, which cannot free a single row when a later row displaces it.
 	s.rows[0] = sorted{row: datum.CloneRow(row), seq: s.added}
 	s.added++
 	heap.Fix(s, 0)

@@ -59,7 +59,7 @@ func walkWithSubqueries(p planNode, visitStep func(planNode)) {
 	all.walk(p)
 }
 
-// expressionsOf returns the conditions of a step, and what it computes. Some may be nil.
+// expressionsOf returns the conditions of a step, and the expressions that the step computes. Some of them may be nil.
 func expressionsOf(p planNode) []expr {
 	switch n := p.(type) {
 	case *scanNode:

@@ -163,7 +163,7 @@ type windowRows struct {
 	part    *partition
 	windows []*window
 	begun   bool
-	more    bool // in is on the first row of the next partition
+	more    bool // the input is on the first row of the next partition
 }
 
 func (it *windowRows) Next(ctx context.Context) bool {

@@ -10,8 +10,8 @@ type withNode struct {
 	cte   *cte
 }
 
-// withRedrawn wraps p in a withNode for each WITH query of w that needs one. w may be nil, and has been analyzed into
-// s.
+// withRedrawn wraps p in a withNode for each query of the WITH clause w that needs one. w may be nil. Otherwise its
+// queries must already be in the scope s.
 func withRedrawn(p planNode, w *pg_query.WithClause, s *scope) planNode {
 	for _, n := range w.GetCtes() {
 		if c := s.ctes[n.GetCommonTableExpr().Ctename]; c.volatile && c.varies() {

@@ -62,7 +62,7 @@ func (a *analyzer) pushIntoProjection(n *projectNode, conds []expr) planNode {
 	return filtered(&projectNode{input: a.push(n.input, down), exprs: n.exprs}, above)
 }
 
-// deepen adjusts the outer references of e for evaluation that many frames further in.
+// deepen adjusts the outer references of e, so that e can be evaluated the given number of frames further in.
 func deepen(e expr, frames int) expr {
 	return rewrite(e, func(e expr) expr {
 		if c, ok := e.(*outerColumn); ok {

@@ -121,7 +121,7 @@ type readNode struct {
 	pages relation.Pages
 	args  [len(readParameters)]expr // nil if omitted
 	used  []bool
-	// leads says that the statement reads other streams on behalf of this call's entries. Even a single page then
+	// leads says that the statement reads other streams for each entry that this call returns. Even a single page then
 	// counts as a tail: see tail_rule.go.
 	leads bool
 }
@@ -146,7 +146,7 @@ func (n *readNode) estimate(*explainer) Estimate {
 
 func (n *readNode) explain(*explainer) *ExplainNode { return &ExplainNode{Type: "Function Scan"} }
 
-// spec evaluates the arguments. Like the bounds of a tail, they read the statement's snapshot.
+// spec evaluates the arguments. Like the bounds of a tail, the arguments read the statement's snapshot.
 func (n *readNode) spec(r *run, outer *frame) (none relation.PageSpec, _ error) {
 	defer r.leaveSnapshot(r.enterSnapshot())
 	var args [len(readParameters)]Value

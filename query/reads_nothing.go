@@ -15,7 +15,8 @@ func (p *Prepared) NamesTable(oid OID) bool {
 	return slices.ContainsFunc(p.tables, func(r relation.Relation) bool { return r.Desc().OID == oid })
 }
 
-// snapshotTables returns no tables if the statement reads nothing, unless its transaction keeps the snapshot.
+// snapshotTables returns the tables that the statement's snapshot must include. It returns none if the statement reads
+// nothing, unless the statement's transaction keeps the snapshot.
 func (p *Prepared) snapshotTables() []relation.Relation {
 	if p.readsNothing && p.env.setting("transaction_isolation") == "read committed" {
 		return nil

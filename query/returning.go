@@ -44,8 +44,8 @@ func evalSome(list []expr, early bool, f *frame, out []Value) error {
 	return evalAll(some, f, out)
 }
 
-// Deferred evaluates the targets that are not early, for an appended row. early is the result of EvalEarly or Eval. It
-// is nil if HasEarly is false.
+// Deferred evaluates the targets that are not early, for an appended row. Its parameter early is the result of
+// EvalEarly or Eval, and is nil if HasEarly is false.
 type Deferred func(ctx context.Context, row, early []Value) ([]Value, error)
 
 // Defer is called at the INSERT. The result captures the INSERT's parameters, its time and its settings for formats.

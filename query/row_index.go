@@ -11,7 +11,8 @@ type rowIndex struct {
 
 type rowChain struct{ first, last int32 }
 
-// reserve makes room for rows more rows with distinct keys. That avoids moving all keys each time the table grows.
+// reserve makes room for the given number of additional rows with distinct keys. That avoids moving all keys each time
+// the table grows.
 func (x *rowIndex) reserve(rows int) {
 	x.keys.reserve(len(x.chains) + rows)
 	x.chains, x.next = slices.Grow(x.chains, rows), slices.Grow(x.next, rows)

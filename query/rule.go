@@ -90,7 +90,7 @@ func isMutable(e expr) bool {
 	return c != nil && (!c.immutable || c.usesSession)
 }
 
-// Same reports whether two lists compute the same.
+// Same reports whether two lists of expressions are identical.
 func (e *Exprs) Same(other *Exprs) bool { return joinStrings(e.exprs) == joinStrings(other.exprs) }
 
 // UsesTimeZone reports whether the expressions compute with a time in the session's zone.

@@ -167,7 +167,7 @@ func (r *run) tempFile() *tempfile.File {
 	return r.temp
 }
 
-// rowFile makes a list of rows in the statement's temporary file. What is written is counted in s.
+// rowFile makes a list of rows in the statement's temporary file. s counts the bytes that are written to the list.
 func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile { return r.tempFile().NewRowFile(s) }
 
 // offerToSpill lets the node call spill to free the memory of b while the statement waits for its client: see
@@ -181,7 +181,7 @@ func (r *run) offerToSpill(b memory.Budget, spill func(*tempfile.File) error) {
 	})
 }
 
-// maxRow bounds the values of one row together.
+// maxRow bounds the total size of the values in one row.
 const maxRow = datum.MaxText
 
 // smallValue is the size up to which a text does not count for maxRow.
@@ -234,7 +234,7 @@ func (p *Prepared) Execute(ctx context.Context, args []Value) (rows Rows, err er
 	return &result{run: r, it: it}, nil
 }
 
-// open turns a panic into an error, so that the run is closed after that too.
+// open opens the plan. It turns a panic into an error, so that the caller closes the run after a panic too.
 func (r *run) open(root planNode) (rows Rows, err error) {
 	defer pgerror.Recover(&err)
 	return root.open(r, nil)
@@ -294,13 +294,14 @@ func (endedRows) Row() []Value              { return nil }
 func (endedRows) Err() error                { return nil }
 func (endedRows) Close() error              { return nil }
 
-// Eval evaluates the list over row, a row of the relation of RETURNING (nil for Exprs).
+// Eval evaluates the list of expressions. For a RETURNING list, row is a row of the relation. For a list from
+// Planner.Exprs, row is nil.
 func (e *Exprs) Eval(ctx context.Context, args []Value, row []Value) ([]Value, error) {
 	return e.eval(ctx, args, row, evalAll)
 }
 
-// EvalInOrder evaluates the expressions whose indexes order yields, each as soon as it is yielded. The other results
-// are null.
+// EvalInOrder evaluates the expressions whose indexes the iterator order yields. It evaluates each one as soon as its
+// index is yielded. The results of the other expressions are null.
 func (e *Exprs) EvalInOrder(ctx context.Context, args []Value, order iter.Seq[int]) ([]Value, error) {
 	return e.eval(ctx, args, nil, func(list []expr, f *frame, out []Value) (err error) {
 		tally := memory.Tally{Room: f.run.Room()}

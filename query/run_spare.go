@@ -21,7 +21,7 @@ func (s *spareRun) begin(ctx context.Context, env *Env, args []Value) *run {
 	return r
 }
 
-// keep takes a run that has been closed, and drops all that it points to.
+// keep stores a closed run for reuse, and clears all of the run's references.
 func (s *spareRun) keep(r *run) {
 	r.codec.Reset(r.codec.Style())
 	*r = run{codec: r.codec, firstScan: r.firstScan.emptied(), firstProjection: r.firstProjection.emptied()}

@@ -6,9 +6,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// existsHint is derived from EXISTS (SELECT … WHERE inner = operand). It says that operand is among the subquery's
-// values of inner, which tells a scan what to look up. As a filter it passes all rows, since the EXISTS checks them
-// anyway.
+// existsHint is derived from EXISTS (SELECT … WHERE inner = operand). It says that the operand is among the values
+// that the subquery has for the inner expression, which tells a scan what to look up. As a filter it passes all rows,
+// since the EXISTS checks them anyway.
 type existsHint struct {
 	boolean
 	operand expr

@@ -35,7 +35,7 @@ func (n *scanNode) estimate(x *explainer) Estimate {
 // keyRows is a guess at how many entries a look-up finds.
 const keyRows = 10
 
-// rowsWithin is how many rows the bounds of a scan leave.
+// rowsWithin returns how many rows lie within the bounds of a scan.
 func (n *scanNode) rowsWithin(x *explainer) float64 {
 	if _, counts := implements[relation.RangeStats](n.rel); !counts {
 		return callRows
@@ -122,7 +122,7 @@ func (n *scanNode) counted(x *explainer) (asked, existing []relation.Span, rows 
 	return asked, existing, rows
 }
 
-// explainEntries tells the range that is read.
+// explainEntries adds the range of entries that the scan reads to the description.
 func (n *scanNode) explainEntries(x *explainer, out *ExplainNode) {
 	if _, counts := implements[relation.RangeStats](n.rel); !counts || n.rel.Desc().EntryID < 0 || n.readsOuter() {
 		return

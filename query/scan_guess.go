@@ -2,8 +2,9 @@ package query
 
 import "github.com/walle-log/walle/query/relation"
 
-// guessHorizon narrows a scan to the first values of a sorted index, before it has read a row. The index knows nothing of
-// the scan's filter, so those values may make too few rows. The sort then reads its input again: see horizon.wider.
+// guessHorizon narrows a scan to the first values of a sorted index, before the scan has read a row. The index knows
+// nothing of the scan's filter, so too few rows with those values may pass the filter. The sort then reads its input
+// again: see horizon.wider.
 func (it *scanRows) guessHorizon(h *scanHorizon) {
 	log, isLog := implements[relation.Log](it.rel)
 	x := it.ordering
@@ -16,6 +17,7 @@ func (it *scanRows) guessHorizon(h *scanHorizon) {
 		return
 	}
 	h.of.guesses = append(h.of.guesses, reach)
-	it.spec.CutoffAfter = 2 * h.of.rows // the first part then has all rows of the reach, unless many are ties
+	// The scan's first part then has all rows of the reach, unless many of them are ties.
+	it.spec.CutoffAfter = 2 * h.of.rows
 	it.narrow(selection{lookups: []relation.Lookup{{Kind: relation.LookupReach, Index: x, Reach: reach}}})
 }

@@ -40,7 +40,7 @@ const (
 	longOffset = 64
 )
 
-// errNoHorizon never reaches a client: the sort reads its input again, without a fixed horizon.
+// errNoHorizon makes the sort read its input again, without a fixed horizon. It never reaches a client.
 var errNoHorizon = errors.New("the scan does not find its first rows quickly")
 
 // heedSort makes a newly opened scan use the horizon of its sort, if there is one.
@@ -139,12 +139,12 @@ func (it *scanRows) finderOf(key sortKey) func(Value) relation.Lookup {
 	}
 }
 
-// nullsFirst reports whether the scan may have nulls that a key sorts before the other values.
+// nullsFirst reports whether the scan may have nulls that the key sorts before all other values.
 func (it *scanRows) nullsFirst(key sortKey) bool {
 	return key.nullsFirst && !it.indexes.holds(it.indexes.signature(notNull(key.e)))
 }
 
-// notAfter returns a lookup for all rows up to and including last, in the order of key.
+// notAfter returns a lookup for all rows up to and including the given last value, in the order of the key.
 func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
 	values := relation.Lookup{Kind: relation.LookupRange, Index: x, High: last}
 	if key.desc {
@@ -157,8 +157,8 @@ func notAfter(x *relation.Index, key sortKey, last Value) relation.Lookup {
 	return values
 }
 
-// withoutTies removes the rows whose value equals last from a result of notAfter. A full sort with a single key would
-// drop them anyway, and there may be any number of them.
+// withoutTies narrows a result of notAfter, by removing the rows whose value equals the given last value. A sort with
+// a single key that already has all its rows would drop those rows anyway, and there may be any number of them.
 func withoutTies(found relation.Lookup, last Value) relation.Lookup {
 	if found.Kind == relation.LookupNull {
 		return relation.Lookup{Kind: relation.LookupAny}
@@ -192,7 +192,7 @@ func (it *scanRows) fixHorizon() error {
 		reach = &keys.beforeMark
 	}
 	lacksMargin := h.path.margin > 0 && keys.count == keys.wanted && keys.countBefore == 0
-	if err != nil || lacksMargin { // the next reading reports the same error, if it needs that row
+	if err != nil || lacksMargin { // the next reading of the input reports the same error, if it needs the failing row
 		h.of.gaveUp = true
 		return errNoHorizon
 	}
@@ -205,7 +205,7 @@ func (it *scanRows) fixHorizon() error {
 		if h.readsAhead() && (h.of.reach == nil || h.key.compare(*reach, *h.of.reach) < 0) {
 			h.of.reach = reach
 		}
-	case keys.count <= maxAlternatives: // they are all the rows that pass the filter
+	case keys.count <= maxAlternatives: // these are all the rows that pass the filter
 		found.lookups = append(found.lookups, selectionOf(byEntry, keys.entries...).asLookup())
 	}
 	if h.skipsOffset() && keys.countBefore > 0 {
@@ -247,19 +247,20 @@ func (it *scanRows) readFirstKeys(h *scanHorizon, keys *firstKeys) error {
 		if own == nil {
 			return cmp.Or(keys.read(rows, h, it.f.run), rows.Close())
 		}
-		_ = rows.Close() // nobody reads them
+		_ = rows.Close() // nobody reads the rows
 	}
 }
 
-// sortKeys returns the keys and the ids of the first rows within the horizon own. It reads a copy of the scan, with no other
-// columns than its filter and its key need.
+// sortKeys returns the keys and the ids of the first rows. The parameter own is the horizon for this search. sortKeys
+// reads a copy of the scan, which has only the columns that the filter and the key need.
 func (it *scanRows) sortKeys(h *scanHorizon, own *horizon) (Rows, error) {
 	probe := *it
 	probe.spans, probe.spec.Prefilters = slices.Clone(it.spans), slices.Clip(it.spec.Prefilters)
 	probe.spec.Lookups = slices.Clip(it.spec.Lookups)
 	probe.spec.Columns = h.node.reading(columnSet{}.with(h.key.e))
 	probe.heed(&scanHorizon{scanOrder: scanOrder{key: h.key, path: orderPath{mayFail: h.skipsOffset()}}, of: own, node: h.node})
-	parts, cutoff := max(bits.Len(uint(own.needed)), 5)+1, probe.spec.Cutoff // each part of a scan has twice as many entries
+	// Each part of a scan has twice as many entries as the part before it.
+	parts, cutoff := max(bits.Len(uint(own.needed)), 5)+1, probe.spec.Cutoff
 	if h.isSought {
 		probe.spec.Cutoff = func() relation.Lookup {
 			parts--
@@ -275,7 +276,7 @@ func (it *scanRows) sortKeys(h *scanHorizon, own *horizon) (Rows, error) {
 	own.sort = sort.sorter(f.run, h.node, own.needed)
 	rows, err := sort.sorted(newProjectRows(&probe, exprs, f), &f, own)
 	if err == nil && parts < 0 {
-		_ = rows.Close() // nobody reads them
+		_ = rows.Close() // nobody reads the rows
 		return nil, errNoHorizon
 	}
 	return rows, err

@@ -50,7 +50,8 @@ func (n *ExplainNode) useIndexesOf(lookups []relation.Lookup) {
 	}
 }
 
-// narrowingConds returns the conditions of the filter that tell a stream's scan where to read, and names their indexes.
+// narrowingConds returns those conditions of the filter that tell a stream's scan where to read. It adds the names of
+// their indexes to the description.
 func (n *scanNode) narrowingConds(r *run, out *ExplainNode) (conds []expr) {
 	var set indexSet
 	spec := relation.ScanSpec{Follow: n.follow, Columns: n.used}

@@ -69,7 +69,7 @@ func (it *scanRows) narrow(s selection) {
 	it.readSpans(spans)
 }
 
-// narrowInferred is narrow for keys that the statement has not named for this scan.
+// narrowInferred is like the method narrow, for keys that the statement has not named for this scan.
 func (it *scanRows) narrowInferred(s selection) {
 	first, last := it.spans[0], it.spans[len(it.spans)-1]
 	entries := max(first.To, last.To) - max(min(first.From, last.From), 0)
@@ -91,7 +91,8 @@ func (it *scanRows) readSpans(spans relation.Spans) {
 	}
 }
 
-// entriesWithin returns those of the asked entries that the scan has to read for s.
+// entriesWithin returns the entries that the scan has to read for the selection s. They are a subset of the entries
+// that the statement asks for.
 func (it *scanRows) entriesWithin(asked relation.Spans, s selection) (relation.Spans, error) {
 	ctx, spec := it.f.run.Ctx, it.spec
 	spec.Entries = asked.Hull()
@@ -120,7 +121,7 @@ func (it *scanRows) entriesWithin(asked relation.Spans, s selection) (relation.S
 		spans = spans.Intersect(during)
 	}
 	if spans = fromKept(spans, kept); len(spans) > 0 && spans[0].From == kept.Min {
-		spans[0].From = spec.Entries.From // that entry is the next to be trimmed
+		spans[0].From = spec.Entries.From // the first kept entry is the next to be trimmed
 	}
 	spans = asked.Intersect(spans)
 	if len(spans) > fewSpans && kept.Count < worthSeeking*int64(len(spans)) {
@@ -129,7 +130,7 @@ func (it *scanRows) entriesWithin(asked relation.Spans, s selection) (relation.S
 	return spans, nil
 }
 
-// fromKept removes the trimmed entries from spans. kept describes the entries that remain.
+// fromKept removes the trimmed entries from spans. The parameter kept describes the entries that the stream still has.
 func fromKept(spans relation.Spans, kept relation.RangeCount) relation.Spans {
 	if kept.Count == 0 {
 		return spans

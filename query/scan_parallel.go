@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// longScan is the number of entries from which it pays to prepare a scan.
+// longScan is the least number of entries in a scan for which prepareLong pays off.
 const longScan = 1000
 
 // prepareLong optimizes a long scan when it begins. The scan's filter then computes fixed values only once, and

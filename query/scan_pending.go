@@ -22,7 +22,8 @@ func (a *analyzer) markNeeded(root planNode) {
 	}
 }
 
-// markNeeded marks the needed columns in the scans below p. columns are the needed columns of p itself.
+// markNeeded marks the needed columns in the scans below p. The parameter columns is the set of p's own columns that
+// are needed.
 func markNeeded(p planNode, columns columnSet, seen map[*cte]bool) {
 	switch n := p.(type) {
 	case *scanNode:
@@ -36,7 +37,7 @@ func markNeeded(p planNode, columns columnSet, seen map[*cte]bool) {
 		markNeeded(n.left, left, seen)
 		markNeeded(n.right, right, seen)
 		return
-	case *lookupNode: // the input all has copies of the same scans
+	case *lookupNode: // the plan in n.all consists of copies of the same scans
 		markNeeded(n.each, columns, seen)
 		return
 	case *cteNode:

@@ -22,7 +22,7 @@ type scanRows struct {
 	spans []relation.Span // still to be read
 	f     frame
 	in    Rows
-	parts *parallel.Scan // the same as in if the scan is parallel; otherwise nil
+	parts *parallel.Scan // the same iterator as the field in, if the scan is parallel; otherwise nil
 	err   error
 
 	indexes  indexSet
@@ -69,7 +69,7 @@ func (it *scanRows) Next(ctx context.Context) bool {
 	return false
 }
 
-// begin begins the scan of the next span, or of several.
+// begin starts the scan of the next span, or of several spans together.
 func (it *scanRows) begin(ctx context.Context) {
 	if it.err = cmp.Or(it.fixHorizon(), it.beginSample()); it.err != nil {
 		return
@@ -169,9 +169,9 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 	return false
 }
 
-// failsPrefilter reports whether the row fails a prefilter whose condition may be null for it. A relation drops most
-// such rows, but not the first row of a page. AND continues after a null, so a later condition may then fail. That
-// error is ignored, because it must not depend on where pages begin.
+// failsPrefilter reports whether the row fails a prefilter whose condition may be null for that row. A relation drops
+// most such rows, but not the first row of a page. AND continues after a null, so a later condition may raise an error
+// for that row. The caller ignores that error, because errors must not depend on where pages begin.
 func (it *scanRows) failsPrefilter() bool {
 	return slices.ContainsFunc(it.spec.Prefilters, func(p relation.Prefilter) bool {
 		v := it.f.row[p.Column]
@@ -179,8 +179,8 @@ func (it *scanRows) failsPrefilter() bool {
 	})
 }
 
-// wanted reports whether the current row lies in a requested span, and not in a gap between two. It removes the row
-// from its span. If the span is read separately, it records the row's size.
+// wanted reports whether the current row lies in a requested span, and not in a gap between two spans. It removes the
+// row from its span. If the span is read separately, it also records the row's size.
 func (it *scanRows) wanted() bool {
 	if it.joined == nil {
 		it.rows++

@@ -107,7 +107,7 @@ func (c *sampleClause) draw(f *frame) (*sample, error) {
 type sample struct {
 	block  int64
 	seed   uint64
-	cutoff uint64 // a block is in the sample if 63 bits of its hash are below that
+	cutoff uint64 // a block is in the sample if 63 bits of its hash are below this number
 }
 
 func (s *sample) has(id int64) bool {
@@ -164,8 +164,8 @@ func (it *scanRows) beginSample() error {
 	return nil
 }
 
-// skipGap skips the entries up to the next one in the sample, after a row has failed the filter. If the relation
-// cannot skip, it is not tried again.
+// skipGap is called after a row has failed the filter. It skips the entries up to the next one in the sample. If the
+// relation cannot skip, skipGap does not try again.
 func (it *scanRows) skipGap() {
 	id := it.f.row[it.rel.Desc().EntryID]
 	if gap := it.sample.gapAfter(id.Int()); gap > 0 && !id.IsNull() && relation.Skip(it.in, gap) == 0 {

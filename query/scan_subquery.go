@@ -6,7 +6,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// maxListed is the most values of an IN subquery that a scan looks up. With more, it reads all entries.
+// maxListed is the greatest number of values of an IN subquery that a scan looks up. With more values, the scan reads
+// all entries.
 const maxListed = 10_000
 
 // errNotListed never reaches a client: a scan that cannot list the values of a condition only filters by it.

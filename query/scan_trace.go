@@ -3,8 +3,8 @@ package query
 import "slices"
 
 // A join or a sort tells the scans below it which rows it does not need. The functions of this file find those scans
-// among the open iterators. They do not descend through a step that evaluates an expression for which stops returns
-// true. stops may be nil.
+// among the open iterators. Most of them take a function named stops, which may be nil. They do not descend through a
+// step if that function returns true for one of the step's expressions.
 
 func isStopped(stops func(expr) bool, exprs ...expr) bool {
 	return stops != nil && slices.ContainsFunc(exprs, stops)
@@ -25,8 +25,8 @@ func noticesNull(e expr) bool {
 	})
 }
 
-// below descends through filters and projections, and rewrites e, which may be nil, on the way. It returns the
-// iterator at which it stops, and e in terms of that iterator's rows. If one of these steps stores an error,
+// The function below descends through filters and projections, and rewrites e on the way. e may be nil. It returns the
+// iterator at which it has stopped, and e in terms of that iterator's rows. If one of these steps stores an error,
 // forgetErrors must handle that step too.
 func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
 	switch r := rows.(type) {
@@ -85,21 +85,22 @@ func (it *joinRows) sideOf(e expr) *joinSide {
 	return nil
 }
 
-// join returns the join whose rows a side has, or nil.
+// join returns the join that produces the rows of a side, or nil.
 func (s *joinSide) join() *joinRows {
 	rows, _ := below(s.rest, nil, nil)
 	join, _ := rows.(*joinRows)
 	return join
 }
 
-// scan returns the scan whose rows a side has, or nil.
+// scan returns the scan that produces the rows of a side, or nil.
 func (s *joinSide) scan(stops func(expr) bool) *scanRows {
 	rows, _ := below(s.rest, nil, stops)
 	scan, _ := rows.(*scanRows)
 	return scan
 }
 
-// source returns the lowest side below s that has all values of one of its columns, and the column there.
+// source traces a column of s down through joins. It returns the lowest side that has all values of the column, and
+// the column's index in that side.
 func (s *joinSide) source(index int) (*joinSide, int) {
 	rows, e := below(s.rest, &column{index: index}, nil)
 	join, joins := rows.(*joinRows)

@@ -29,7 +29,7 @@ func treatsRowsAlone(p planNode) bool {
 	return ok && !slices.ContainsFunc(n.evaluates(), isVolatile)
 }
 
-// around returns a copy of the steps that reads another scan.
+// The method around returns a copy of the steps, with the given scan in place of the original scan.
 func (w wrappedScan) around(scan scanNode) (p planNode) {
 	p = &scan
 	for _, outer := range slices.Backward(w.steps) {

@@ -20,8 +20,8 @@ import (
 type scope struct {
 	outer *scope
 	names namespace
-	// beyond holds the names in FROM that this part of the query cannot refer to. If lenient is set, it can refer to
-	// them, but only when a name is found nowhere else.
+	// The namespace beyond holds the names in FROM that this part of the query cannot refer to. If lenient is set,
+	// this part can refer to them after all, but only if a name is found nowhere else.
 	beyond  namespace
 	lenient bool
 	width   int
@@ -38,14 +38,14 @@ type scope struct {
 	// nearest, if set, records the distance in query levels to the nearest query that a name has referred to.
 	nearest *int
 	clause  clause
-	// lateral marks the scope that shows the left siblings to a LATERAL item; referenced
-	// says that the item made use of it.
+	// lateral marks the scope that shows a LATERAL item the items to its left. The field referenced says that the item
+	// has referred to one of them.
 	lateral    bool
 	referenced bool
 	// joined says that this is the scope of one side of a JOIN, so outer belongs to the same FROM clause.
 	joined bool
-	// padded says that an outer join may replace the columns of names with nulls. A LATERAL item must not refer to
-	// them.
+	// padded says that an outer join may replace the columns in this scope's namespace with nulls. A LATERAL item must
+	// not refer to those columns.
 	padded bool
 	// partOf is the enclosing SELECT. It is set in the scope of a query, and in the scope around an item of its FROM.
 	partOf *pg_query.SelectStmt
@@ -87,8 +87,8 @@ type namespace struct {
 	entries []*rangeEntry
 }
 
-// nameColumn is a name and what it stands for. used, if set, is marked when the name is
-// looked up, so that a scan reads only the columns that something needs.
+// nameColumn is a column name, together with the expression that the name stands for. If the pointer used is set,
+// looking up the name marks the column there, so that a scan reads only the columns that the query needs.
 type nameColumn struct {
 	name   string
 	e      expr
@@ -127,7 +127,8 @@ type rangeEntry struct {
 	schema  string
 	alias   string
 	columns []nameColumn
-	// desc and first are set for a relation. first is the position of its first column in the row.
+	// The fields desc and first are set for a relation. The field first is the position of the relation's first column
+	// in the row.
 	desc  *relation.Desc
 	first int
 	// scalar is set for a function that returns single values. Its alias then stands for the value, and not for a row.
@@ -225,7 +226,8 @@ func (s *scope) useOuter() {
 	}
 }
 
-// outward converts an expression of the scope that is level levels further out, so that it can be evaluated in s.
+// outward converts an expression of an enclosing scope, so that it can be evaluated in s. The parameter level says how
+// many levels further out that scope is.
 func (s *scope) outward(e expr, level int) expr {
 	for at, n := s, level; n >= 0; at, n = at.outer, n-1 {
 		if at.nearest != nil {
@@ -298,7 +300,7 @@ func (s *scope) variable(e expr, level int, at int32) (expr, error) {
 	return s.outward(e, level), nil
 }
 
-// tableOf is the alias of the table that has a column, "" if there is none.
+// tableOf returns the alias of the table that a column belongs to, or "" if there is none.
 func (s *scope) tableOf(column expr) string {
 	for _, e := range slices.Concat(s.names.entries, s.beyond.entries) {
 		if slices.ContainsFunc(e.columns, func(c nameColumn) bool { return c.e == column }) {
@@ -308,7 +310,7 @@ func (s *scope) tableOf(column expr) string {
 	return ""
 }
 
-// noTable is the error for a table that is not in reach.
+// noTable returns the error for a table that this scope cannot refer to.
 func (s *scope) noTable(name string, at int32) error {
 	for sc := s; sc != nil; sc = sc.outer {
 		for _, e := range sc.names.entries {
@@ -328,8 +330,8 @@ func (s *scope) noTable(name string, at int32) error {
 }
 
 // apart returns a copy of s for an item without LATERAL, which cannot refer to the other items of FROM. PostgreSQL
-// applies the same rule to a condition of JOIN. WALLE passes lenient for such a condition, and so allows the
-// reference.
+// applies the same rule to a condition of JOIN. For such a condition, WALLE sets the parameter lenient, and so allows
+// the reference.
 func (s *scope) apart(lenient bool) *scope {
 	out := *s
 	out.copyOf, out.names, out.beyond, out.lenient = s, namespace{}, s.names, lenient
@@ -339,8 +341,8 @@ func (s *scope) apart(lenient bool) *scope {
 	return &out
 }
 
-// search calls find with the names of each level, from the inside out, until find succeeds. It returns how many levels
-// out that was.
+// search calls the function find with the names of each query level, from the inside out, until find succeeds. It
+// returns how many levels out the name was found.
 func (s *scope) search(find func(*namespace) (found bool, err error)) (level int, err error) {
 	for _, beyond := range []bool{false, true} {
 		level = 0
@@ -405,7 +407,7 @@ func (s *scope) unqualified(name string, at int32, outermost *pg_query.SelectStm
 	return nil, s.noColumn(name, at)
 }
 
-// noColumn is the error for an unknown column, with the hint of a near name.
+// noColumn returns the error for an unknown column, with a hint that suggests a similar name.
 func (s *scope) noColumn(name string, at int32) error {
 	err := pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" does not exist", name)
 	for sc := s; sc != nil; sc = sc.outer {
@@ -483,8 +485,8 @@ type levelState struct {
 	// namedWindows are those of the WINDOW clause.
 	namedWindows map[string]*pg_query.WindowDef
 	windowKeys   map[*pg_query.Node]expr
-	// after says that the expressions being analyzed are evaluated after aggregation. outerUses lists the columns of
-	// this level that subqueries in such expressions refer to.
+	// The field after says that the expressions being analyzed are evaluated after aggregation. outerUses lists the
+	// columns of this level that subqueries in such expressions refer to.
 	after     bool
 	outerUses []expr
 	grouping  bool // there is a call of GROUPING

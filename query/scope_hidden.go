@@ -18,7 +18,7 @@ import (
 //
 //	SELECT (SELECT term FROM notes WHERE body = w.term) FROM unnest($1) w (term)
 //
-// Either choice would give one of them a wrong result, so such a name is ambiguous.
+// Either choice would give one of the two queries a wrong result, so such a name is ambiguous.
 
 // isUndeclared reports whether PostgreSQL would not have the column.
 func (c nameColumn) isUndeclared() bool { return c.hidden || c.exposed }
@@ -42,7 +42,8 @@ func (n *namespace) findsHidden(name string) (found bool) {
 	return found
 }
 
-// preferDeclared returns the columns among which a name is looked up: a hidden column yields to a declared one.
+// preferDeclared returns the columns among which a name is looked up. A declared column takes precedence over a hidden
+// column with the same name.
 func preferDeclared(list []nameColumn, name string) []nameColumn {
 	isHidden := func(c nameColumn) bool { return c.name == name && c.isUndeclared() }
 	if !slices.ContainsFunc(list, isHidden) || (&namespace{columns: list}).findsHidden(name) {
@@ -68,10 +69,11 @@ func (a *analyzer) coveredColumn(name string, s *scope, at int32) (expr, error) 
 	}
 	switch {
 	case !covers:
-	case name == "version" && inner.names.columns[i].uniqueIn != 0: // it is always 1, and other clients do not have it
+	// The key is unique, so the version is always 1, and other clients do not see that column.
+	case name == "version" && inner.names.columns[i].uniqueIn != 0:
 		return s.declaredColumn(name, at)
 	case !a.isUsersName(name):
-	case !inner.names.findsHidden(name): // both are in the same FROM, so the name cannot mean the hidden column
+	case !inner.names.findsHidden(name): // both columns are in the same FROM, so the name cannot mean the hidden one
 		return s.declaredColumn(name, at)
 	case !syntax.MeansInnerColumn(inner.statement(), name):
 		return nil, errCovered(name, at)

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// wholeRow is what the entry's alias alone stands for in a query.
+// wholeRow returns the expression that the entry's bare alias stands for in a query.
 func (e *rangeEntry) wholeRow(outermost *pg_query.SelectStmt, at int32) expr {
 	if e.scalar && len(e.columns) == 1 {
 		e.columns[0].mark()

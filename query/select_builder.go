@@ -134,8 +134,8 @@ func (b *selectBuilder) analyzeHaving() (err error) {
 	return err
 }
 
-// settleTargets gives the type text to the items of the select list whose type is still unknown. It skips literals,
-// whose type may yet be decided by whatever uses the query.
+// settleTargets converts each item of the select list whose type is still unknown to text. It skips literals, because
+// the statement that uses this query may yet decide their type.
 func (b *selectBuilder) settleTargets() error {
 	for i := range b.targets {
 		if _, isLiteral := b.targets[i].e.(*constant); isLiteral {
@@ -235,8 +235,9 @@ func readsSet(calls []*setCall) func(expr) bool {
 	return func(e expr) bool { return contains(e, isResult) }
 }
 
-// expandFor adds to the plan the set-returning calls that list reads, because the next step needs them, and returns
-// those calls. Identical calls are added with them, so that their rows stay in step.
+// expandFor adds to the plan the set-returning calls that occur in the given expressions, because the next step needs
+// their results. It returns those calls. Identical calls are added together with them, so that their rows stay
+// aligned.
 func (b *selectBuilder) expandFor(list []expr) (now []*setCall) {
 	if len(b.s.level.sets) == 0 {
 		return nil
@@ -326,8 +327,8 @@ func (b *selectBuilder) finish() (*query, error) {
 	return q, nil
 }
 
-// alsoBy appends the expressions of on to the sort keys, unless they are among them. Rows that are equal in on then
-// become adjacent.
+// alsoBy appends the given expressions to the sort keys, except those that are sort keys already. Rows that agree in
+// these expressions then become adjacent.
 func alsoBy(keys []sortKey, on []expr) []sortKey {
 	by, have := slices.Clone(keys), indexExprs(keyExprs(keys))
 	for _, e := range on {
@@ -360,8 +361,8 @@ func (b *selectBuilder) checkDistinct(q *query) error {
 	return nil
 }
 
-// useScanOrder tries to let the scan produce the order of ORDER BY, and reports whether it does. An empty ORDER BY
-// always succeeds. A limit can then stop the scan itself.
+// useScanOrder tries to make the scan produce the order of ORDER BY, and reports whether it has succeeded. A limit can
+// then stop the scan early. An empty ORDER BY always succeeds.
 func (b *selectBuilder) useScanOrder() (ok bool) {
 	if len(b.order) > 0 {
 		isPure := !slices.ContainsFunc(b.targets, func(t target) bool { return isVolatile(t.e) })
@@ -385,7 +386,7 @@ type projection struct {
 	index *exprIndex
 }
 
-// place returns the column of e, which is appended if it has none.
+// place returns the column that holds e. If the projection has no such column, place appends one.
 func (p *projection) place(e expr) expr {
 	i := p.index.find(e)
 	if i < 0 {

@@ -51,7 +51,7 @@ func errTooManySets() error {
 	return pgerror.Newf(pgerrcode.StatementTooComplex, "too many grouping sets present (maximum %d)", maxGroupingSets)
 }
 
-// unionOf returns a new grouping set with the keys of some others.
+// unionOf returns a new grouping set that has the keys of all given sets.
 func (b *selectBuilder) unionOf(sets ...[]int) []int {
 	const keysPerPart = 8
 	keys := slices.Concat(sets...)

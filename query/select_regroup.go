@@ -54,7 +54,8 @@ func (b *selectBuilder) regroup() (err error) {
 	return err
 }
 
-// overGroups replaces group keys by their slots; a column that is left over is an error.
+// overGroups replaces the group keys in e with their slots. It returns an error if e also reads a column whose value
+// the keys do not determine.
 func (b *selectBuilder) overGroups(e expr) (expr, error) {
 	var err error
 	out := rewrite(e, func(e expr) (replaced expr) {
@@ -159,7 +160,8 @@ func (b *selectBuilder) rowOverGroups(row *rowExpr) (expr, error) {
 	return b.overGroups(&rowExpr{args: row.args, names: row.names, padded: row.padded})
 }
 
-// someSetLacks reports whether a key is missing from a grouping set. It returns false for -1, which is no key.
+// someSetLacks reports whether a key is missing from at least one grouping set. It returns false for -1, which stands
+// for an expression that is not a key.
 func (b *selectBuilder) someSetLacks(key int) bool {
 	return key >= 0 && slices.ContainsFunc(b.sets, func(set []int) bool { return !slices.Contains(set, key) })
 }
@@ -174,7 +176,8 @@ func (b *selectBuilder) checkOuterUse(use expr) error {
 		return err
 	}
 	// The subquery computes a whole row, or a column of USING, from the input's columns. Every group keeps those
-	// columns, except the group of an empty set. There they are null, but a row of nulls is still not null.
+	// columns, except the group of an empty set. In that group the columns are null, but a row of nulls is not the
+	// same as a null.
 	key := b.keyIndex(use)
 	_, isRow := use.(*rowExpr)
 	seesValue := func(set []int) bool { return !slices.Contains(set, key) && (isRow || len(set) > 0) }
@@ -211,8 +214,8 @@ func isComputed(e expr) bool { _, is := e.(*computed); return is }
 // keyIndex finds e among the group keys, -1 if it is none.
 func (b *selectBuilder) keyIndex(e expr) int { return b.groupIndex.find(e) }
 
-// asKey returns the replacement for e, which is key i. The subqueries of e are then evaluated only before the
-// grouping, so they may refer to any column.
+// asKey returns the replacement for e, which is the group key with index i. The subqueries of e are then evaluated
+// only before the grouping, so they may refer to any column.
 func (b *selectBuilder) asKey(e expr, i int) expr {
 	walk(e, func(part expr) bool {
 		if q := queryOf(part); q != nil {

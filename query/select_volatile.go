@@ -96,7 +96,7 @@ func (b *selectBuilder) drawArguments(c *aggCall) {
 
 // sortBeforeEffects moves the sort before the select list if that list is volatile. As in PostgreSQL, its functions
 // are then called in the order of the result, and not for the rows beyond LIMIT. That matters for a function such as
-// pg_terminate_backend. It reports whether it has added ORDER BY and DISTINCT ON to the plan.
+// pg_terminate_backend. sortBeforeEffects reports whether it has added ORDER BY and DISTINCT ON to the plan.
 func (b *selectBuilder) sortBeforeEffects(distinct bool) bool {
 	if len(b.order) == 0 || (distinct && b.on == nil) || !slices.ContainsFunc(b.targets, func(t target) bool { return isVolatile(t.e) }) {
 		return false

@@ -88,7 +88,7 @@ func (s *simplifier) rewrite(p planNode, d demand) planNode {
 	switch n := p.(type) {
 	case *scanNode:
 		return s.scan(n, d)
-	case *instrumentedNode: // a join beside a tail narrows its plan while EXPLAIN ANALYZE runs it
+	case *instrumentedNode: // under EXPLAIN ANALYZE, a join with a tail narrows a plan that is already instrumented
 		return &instrumentedNode{planNode: s.step(n.planNode, d), actual: n.actual}
 	case *cteNode:
 		return s.cte(n, d)
@@ -183,7 +183,7 @@ func (s *simplifier) cte(n *cteNode, d demand) planNode {
 	_, recurses := c.q.plan.(*recursiveNode)
 	isOpen := s.simplifies && !c.volatile && !c.materialized && !recurses
 	inlines := isOpen && (*c.uses < 2 || c.notMaterialized || c.varies())
-	if inlines && (n.levels == 0 || !c.q.correlated) { // it needs no other frames than its reader has
+	if inlines && (n.levels == 0 || !c.q.correlated) { // the WITH query needs only the frames that its reader has
 		return s.step(c.q.plan, d)
 	}
 	d.hints = slices.DeleteFunc(slices.Clone(d.hints), func(h hint) bool { return contains(h.cond, isOuterColumn) })
@@ -204,7 +204,7 @@ func (s *simplifier) cte(n *cteNode, d demand) planNode {
 	return n
 }
 
-// maybeNarrower is like step, but ok is false unless a hint has narrowed a scan.
+// maybeNarrower is like the method step, but ok is false unless a hint has narrowed a scan.
 func (s *simplifier) maybeNarrower(p planNode, d demand) (_ planNode, ok bool) {
 	total := func() (sum int) {
 		for _, h := range d.hints {

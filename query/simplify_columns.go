@@ -7,7 +7,8 @@ type columnSet []bool
 
 func (s columnSet) has(column int) bool { return s == nil || (column < len(s) && s[column]) }
 
-// with returns a set that also has the columns which some expressions read, also from within subqueries.
+// The method with returns the set, extended by the columns that the given expressions read. That includes the columns
+// that their subqueries read.
 func (s columnSet) with(exprs ...expr) columnSet {
 	if s == nil {
 		return nil
@@ -41,7 +42,7 @@ func (s *columnSet) add(column int) {
 	(*s)[column] = true
 }
 
-// split returns the sets for the first columns of the row, and for the others.
+// split divides the set into one set for the first width columns of the row, and one for the remaining columns.
 func (s columnSet) split(width int) (first, others columnSet) {
 	width = min(width, len(s))
 	return s[:width], s[width:]

@@ -46,7 +46,7 @@ func (r *raising) eval(f *frame) (Value, error) {
 }
 
 // deferErrors defers the errors of the input columns that a projection or an aggregation uses. p must be the
-// simplifier's own copy. demanded are the columns of p that the steps above read.
+// simplifier's own copy. The set demanded has the columns of p that the steps above read.
 func (s *simplifier) deferErrors(p planNode, demanded columnSet) {
 	switch n := p.(type) {
 	case *projectNode:
@@ -72,8 +72,8 @@ func (s *simplifier) deferErrors(p planNode, demanded columnSet) {
 	}
 }
 
-// deferFor defers the errors of the input columns that uses read, except for the columns in plain. spares says that
-// the expressions are not evaluated for every row.
+// deferFor defers the errors of the input columns that the given expressions read, except for the columns in the set
+// plain. The parameter spares says that the expressions are not evaluated for every row.
 func (s *simplifier) deferFor(uses []*expr, input *planNode, plain columnSet, spares bool) {
 	for _, use := range uses {
 		walk(*use, func(e expr) bool {
@@ -108,8 +108,8 @@ func (s *simplifier) deferFor(uses []*expr, input *planNode, plain columnSet, sp
 	}
 }
 
-// deferring returns a copy of p in which a column is deferred. It returns nil if that is of no use, or if a step on the
-// way reads the column.
+// deferring returns a copy of p in which the errors of a column are deferred. It returns nil if deferring is of no
+// use, or if a step on the way reads the column.
 func (s *simplifier) deferring(p planNode, index int, spares bool) planNode {
 	s.effort--
 	if s.effort < 0 {
@@ -120,7 +120,7 @@ func (s *simplifier) deferring(p planNode, index int, spares bool) planNode {
 	case *frameNode, *oneTimeFilterNode:
 	case *filterNode:
 		readers[0] = []expr{n.cond}
-		spares = spares || correlates(n.cond) // for an uncorrelated condition, its hint has already dropped the row
+		spares = spares || correlates(n.cond) // the hint of an uncorrelated condition has already dropped the row
 	case *joinNode:
 		return s.deferringJoin(*n, index)
 	case *projectNode:

@@ -8,8 +8,8 @@ import (
 )
 
 // hint is a copy of a condition that is pushed down the plan. It removes rows before other steps process them, or
-// before they are read. It can pass steps that push cannot: computed columns, WITH, set operations, GROUP BY, DISTINCT
-// and windows.
+// before they are read. A hint can pass steps that the function push cannot pass: computed columns, WITH, set
+// operations, GROUP BY, DISTINCT and windows.
 //
 // The original condition stays in place, so a hint may be dropped anywhere. A hint may pass a step if the input rows
 // that it removes affect only output rows that the condition removes.
@@ -44,7 +44,8 @@ func hintsFrom(p planNode) (hints []hint) {
 	return hints
 }
 
-// slotsAsColumns makes e read group keys and other computed values as the columns that they are in a finished plan.
+// slotsAsColumns rewrites e so that it reads group keys and other computed values as plain columns, which is what they
+// are in a finished plan.
 func slotsAsColumns(e expr) expr {
 	return rewrite(e, func(e expr) expr {
 		if c, ok := e.(*computed); ok {
@@ -56,7 +57,8 @@ func slotsAsColumns(e expr) expr {
 
 func (h hint) isWorthChecking() bool { return h.saves && h.narrowed == nil }
 
-// checking adds a filter above a step that the hints cannot pass, for the hints that are worth checking.
+// checking is for hints that cannot pass the step p. It adds a filter above p with those of the hints that are worth
+// checking.
 func checking(p planNode, hints []hint) planNode {
 	var conds []expr
 	for _, h := range hints {
@@ -103,7 +105,8 @@ func isExact(t OID) bool {
 		slices.Contains([]OID{datum.BoolOID, datum.TextOID, datum.VarcharOID, datum.ByteaOID, datum.UUIDOID}, t)
 }
 
-// over replaces the hint's columns with the expressions that compute them. sources[0] computes the column first.
+// The method over replaces the hint's columns with the expressions that compute them. The parameter first is the
+// column that sources[0] computes.
 func (h hint) over(sources []expr, first int) (_ hint, ok bool) {
 	ok, computes := true, false
 	h.cond = rewrite(h.cond, func(e expr) expr {

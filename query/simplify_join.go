@@ -22,7 +22,7 @@ func (s *simplifier) join(n *joinNode, d demand) planNode {
 	return checking(&out, routes.stopped)
 }
 
-// joinHints are the hints that have reached a join, by where they go.
+// joinHints holds the hints that have reached a join, grouped by where they go next.
 type joinHints struct {
 	left, right, stopped []hint
 	conds                []expr // the hints that become conditions of the join itself
@@ -55,7 +55,7 @@ func (n *joinNode) route(hints []hint) (to joinHints) {
 	return to
 }
 
-// withNew returns conds, and those of more that are not among them.
+// withNew returns conds, extended by each condition of the list more that conds does not contain yet.
 func withNew(conds, more []expr) []expr {
 	if len(more) == 0 {
 		return conds

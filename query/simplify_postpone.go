@@ -19,7 +19,8 @@ import (
 type chooser struct {
 	keys   []expr // the columns that it looks at
 	counts []expr // LIMIT and OFFSET; either may be nil
-	// over returns the step with another input, which has the keys in other columns.
+	// The function over returns a copy of the step with another input, given the columns that hold the keys in that
+	// input.
 	over func(input planNode, keys []expr) planNode
 }
 
@@ -78,8 +79,8 @@ func (s *simplifier) postponeSubqueries(p planNode) planNode {
 	return p
 }
 
-// into returns p with the chooser below the lowest projection that it can reach, and that has a subquery to postpone.
-// It returns nil if there is no such projection.
+// The method into returns p with the chooser moved below a projection that has a subquery to postpone. It takes the
+// lowest such projection that the chooser can reach, and returns nil if there is none.
 func (c chooser) into(p planNode) planNode {
 	if below, ok := c.past(p); ok {
 		if input := below.into(p.children()[0]); input != nil {
@@ -92,8 +93,8 @@ func (c chooser) into(p planNode) planNode {
 	return nil
 }
 
-// past rewrites the chooser in terms of the input of p. ok is true only if p returns one row for each input row, and
-// computes none of the keys.
+// The method past rewrites the chooser in terms of the input of p. ok is true only if p returns one row for each input
+// row, and computes none of the keys.
 func (c chooser) past(p planNode) (_ chooser, ok bool) {
 	switch n := p.(type) {
 	case *dropColumnsNode:
@@ -107,8 +108,8 @@ func (c chooser) past(p planNode) (_ chooser, ok bool) {
 	return c, false
 }
 
-// split computes the keys of a projection before the chooser, and its other columns afterwards. It returns nil unless one
-// of those has a correlated subquery.
+// split divides a projection in two: the keys are computed before the chooser, and the other columns afterwards. It
+// returns nil unless one of those other columns has a correlated subquery.
 func (c chooser) split(n *projectNode) planNode {
 	late := slices.Clone(n.exprs)
 	for _, key := range c.keys {

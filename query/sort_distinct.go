@@ -12,10 +12,10 @@ type firstOfEachKey struct {
 	numbers map[int64]int  // the same for a single integer key, which saves encoding it
 	key     []byte
 
-	duplicates int // rows whose key was known; the others are in rowSorter.added
+	duplicates int // counts the rows with a known key; rowSorter.added counts the others
 }
 
-// placeSize is about the memory for a key's place, beside the key.
+// placeSize is about how much memory the position of a key takes, in addition to the key itself.
 const placeSize = 48
 
 func newFirstOfEachKey(s *rowSorter, on []expr) *firstOfEachKey {
@@ -25,7 +25,8 @@ func newFirstOfEachKey(s *rowSorter, on []expr) *firstOfEachKey {
 func (d *firstOfEachKey) offer(row []Value) error {
 	if len(d.rows) == 0 {
 		d.places, d.numbers = nil, nil
-		// With fewer duplicates in the previous run, detecting them would cost more than sorting them.
+		// Look for duplicates only if the previous run had enough of them. Otherwise detecting duplicates costs more
+		// than sorting them.
 		if d.duplicates >= d.added/4 {
 			d.places, d.numbers = map[string]int{}, map[int64]int{}
 		}
@@ -35,7 +36,7 @@ func (d *firstOfEachKey) offer(row []Value) error {
 	}
 	place := d.placeOf(row)
 	if place == len(d.rows) {
-		kept := make([]Value, len(row)) // not in the arena, which would keep replaced values alive
+		kept := make([]Value, len(row)) // do not use the arena, which would keep replaced values alive
 		d.rows = append(d.rows, sorted{row: kept, seq: d.added})
 		d.added++
 		empty := datum.RowSize(kept) + placeSize + int64(len(d.key))

@@ -22,8 +22,8 @@ import (
 type horizon struct {
 	key  sortKey
 	sort *firstRows
-	// last is the key of the sort's last row; nil while the sort has room. Workers read it. It only gets stricter, so a
-	// worker that sees an old one merely passes more rows.
+	// The field last is the key of the sort's last row, or nil while the sort has room for more rows. Workers read
+	// this field. The key only gets stricter, so a worker that sees an outdated key merely passes more rows.
 	last atomic.Pointer[Value]
 
 	needed int // how many rows of the sort are needed; 0 for all
@@ -34,7 +34,7 @@ type horizon struct {
 	isInOrder bool // the input has just the rows that the sort would return: see maybeReadLatest
 
 	reach   *Value           // the key up to which the input is complete; nil if all of it is
-	guesses []relation.Reach // limits like reach that indexes have guessed
+	guesses []relation.Reach // further limits like the field reach, which indexes have guessed
 	within  int              // the rows of the sort that are within all limits
 	skipped int              // the rows of the offset that the sort has not kept
 	gaveUp  bool             // a scan has failed with errNoHorizon
@@ -46,7 +46,7 @@ type horizonSite struct{ mayFix bool }
 const (
 	// maxRounds is how often a sort tries a fixed horizon.
 	maxRounds = 3
-	// guessGrowth is by how much a guess is widened if none of its rows has passed the filter.
+	// guessGrowth is the factor by which a guess is widened if none of its rows has passed the filter.
 	guessGrowth = 16
 	// maxFixedRows is the most rows for which a sort fixes or guesses a horizon.
 	maxFixedRows = 100_000
@@ -69,7 +69,7 @@ func (n *sortNode) orderScans(entersWith, mayRepeat bool) {
 		return
 	}
 	o := ordering{keys: n.keys[:1], entersSubqueries: true, entersWith: entersWith, atScan: atScan}
-	if n.keepsAll { // its horizon does not move
+	if n.keepsAll { // the horizon of such a sort does not move
 		o.path = orderPath{changesRows: true, readsAhead: true, combinesRows: true}
 	}
 	if input, ok := o.push(n.input); ok {
@@ -89,7 +89,7 @@ func (site *horizonSite) firstHorizon(key sortKey, most, offset int) *horizon {
 	return h
 }
 
-// count counts the sort's rows within the reach. It is called at the end of the input.
+// count counts the sort's rows that lie within the horizon's limits. It is called at the end of the input.
 func (h *horizon) count() {
 	s := h.sort
 	for i := 0; i < len(s.rows) && h.isLimited() && s.runs == nil; i++ {

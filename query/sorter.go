@@ -19,13 +19,14 @@ type rowSorter struct {
 	at       []int     // the column of each key
 	run      *run
 	kept     *memory.Budget // the budget, which other steps may share
-	stays    bool           // it must not spill, and fails if the rows do not fit
+	stays    bool           // the sorter must not spill, and fails if the rows do not fit
 	arena    rowArena
 	rows     []sorted
 	size     int64 // the bytes of rows that are counted in kept
 	added    int
-	isSorted bool // rows is in order
-	// By level; a run of level n is merged from runs of level n-1, and is older than those that remain there.
+	isSorted bool // the rows in memory are in order
+	// runs holds the sorted runs by level. A run of level n is merged from runs of level n-1, and is older than the
+	// runs that remain in level n-1.
 	runs    [][]*tempfile.RowFile
 	spilled *tempfile.Spilled
 }
@@ -69,7 +70,7 @@ func (s *rowSorter) add(row []Value) error {
 	return s.grow(datum.RowSize(row))
 }
 
-// grow counts more bytes in the rows, and writes a run if they no longer fit.
+// grow adds bytes to the counted size of the rows, and writes a run if the rows no longer fit into memory.
 func (s *rowSorter) grow(size int64) error {
 	s.size += size
 	if s.kept.Fits(size) {
@@ -166,7 +167,7 @@ func (s *rowSorter) keep(file *tempfile.RowFile, level int) error {
 	return s.keep(larger, level+1)
 }
 
-// finish returns the rows in their order. Nothing is added any more.
+// finish returns the rows in sorted order. No row may be added afterwards.
 func (s *rowSorter) finish() (Rows, error) {
 	if s.runs == nil {
 		s.sort()
@@ -184,7 +185,7 @@ func (s *rowSorter) finish() (Rows, error) {
 	slices.Reverse(s.runs) // the oldest first
 	runs := slices.Concat(s.runs...)
 	s.rows = nil
-	// Two blocks for each run: its unwritten end, and the block being read.
+	// Each run needs two blocks of memory: one for its unwritten end, and one for the block that is being read.
 	s.kept.Spilled(int64(len(runs)) * 2 * tempfile.BlockSize)
 	s.run.offerToSpill(*s.kept, (*tempfile.File).FreeBuffers)
 	return s.merge(runs)

@@ -12,7 +12,7 @@ import (
 // whole batch at once.
 
 const (
-	// minBatch is the number of single look-ups after which batches begin. They double in size up to maxBatch.
+	// minBatch is the number of single look-ups after which batches begin. The batches double in size up to maxBatch.
 	minBatch, maxBatch = 64, 1024
 	// batchGain is about how many keys a batch looks up in the time of a single lookup.
 	batchGain = 4
@@ -28,7 +28,7 @@ type aheadRows struct {
 	rows    [][]Value // the current row and the rest of its batch; empty without a batch
 	seen    int
 	wanted  bool // a scan has asked for the next batch
-	ended   bool // Rows has ended
+	ended   bool // the embedded Rows have ended
 	batches map[*scanNode]*keyBatch
 }
 
@@ -37,7 +37,7 @@ type keyBatch struct {
 	lookup *lookupNode // nil if the scan cannot be batched
 	opened int
 	table  *memoryTable
-	until  int // table has the keys of the rows before this row number
+	until  int // the table has the keys of all rows before this row number
 }
 
 func (it *aheadRows) Next(ctx context.Context) bool {
@@ -71,8 +71,8 @@ func (it *aheadRows) Err() error {
 	return it.Rows.Err()
 }
 
-// maybeOpen returns the rows of a scan for the current row, which is the row of outer. ok is false if no batch has
-// them.
+// maybeOpen returns the rows of a scan for the current enclosing row, which is in the outer frame. ok is false if no
+// batch has those rows.
 func (it *aheadRows) maybeOpen(n *scanNode, outer *frame) (_ Rows, ok bool) {
 	b := it.batches[n]
 	if b == nil {

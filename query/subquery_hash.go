@@ -8,7 +8,8 @@ type keyLookups struct {
 	table *memoryTable
 }
 
-// The cost of a single lookup, and of a lookup in a batch, as the number of entries that can be hashed in that time.
+// These constants are the costs of a single lookup, and of a lookup in a batch. The unit is the time that it takes to
+// hash one entry.
 const singleLookup, batchedLookup = 64, 8
 
 // maybeOpenHashed returns the rows of a scan for an enclosing row, if they are in a hash table or in a batch.

@@ -49,7 +49,8 @@ func (q *query) remembered(f *frame, compute func() (Value, error)) (Value, erro
 	return v, nil
 }
 
-// makeKey encodes the values exactly, since a subquery can tell 1.0 from 1.00. ok is false if one of them fails.
+// makeKey builds the cache key for the current row. It encodes the values exactly, since a subquery can tell 1.0 from
+// 1.00. ok is false if evaluating one of the values fails.
 func (m *memo) makeKey(q *query) (ok bool) {
 	if evalAll(q.memoKeys, m.frame, m.reads) != nil {
 		return false

@@ -31,7 +31,8 @@ type neighborBound struct {
 // neighborLookup is about how many entries are sorted in the time of one such look-up.
 const neighborLookup = 400
 
-// maybeOpenSorted returns the rows of a scan for an enclosing row in the order of its sort, if it has them in memory.
+// maybeOpenSorted returns the rows of a scan for an enclosing row, in the order of the sort above the scan. ok is
+// false unless those rows are in memory.
 func (n *scanNode) maybeOpenSorted(r *run, outer *frame) (_ Rows, ok bool) {
 	if n.sorted == nil || !n.sorted.site.mayFix {
 		return nil, false
@@ -78,7 +79,8 @@ func (n *scanNode) newNeighborLookups() *neighborLookups {
 	return s
 }
 
-// read sorts the rows. If they exceed work_mem, or one of them fails, the look-ups go on.
+// read reads all rows into memory, and sorts them. If they exceed work_mem, or one of them causes an error, the single
+// look-ups continue.
 func (s *neighborLookups) read(n *scanNode, r *run) {
 	key, all := n.sorted.key, n.withoutFilter()
 	all.filter = append(slices.Clip(s.own), notNull(key.e))  // a null satisfies no bound

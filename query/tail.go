@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// tail analyzes tail(stream [, first]): the rows of a stream from an entry on, and then those that are appended,
-// without end. defined is its column definition list.
+// tail analyzes tail(stream [, first]). That function returns the rows of a stream from an entry on, and then keeps
+// returning the rows that are appended. The parameter defined is the call's column definition list.
 func (a *analyzer) tail(c *pg_query.FuncCall, as *pg_query.Alias, defined []*pg_query.Node, s *scope) (*source, error) {
 	if len(c.Args) < 1 || len(c.Args) > 2 {
 		return nil, pgerror.Newf(pgerrcode.UndefinedFunction, "function tail with %d arguments does not exist", len(c.Args)).
@@ -83,7 +83,7 @@ func columnNamed(d *relation.Desc, name string) int {
 	return slices.IndexFunc(d.Columns, func(c relation.Column) bool { return c.Name == name })
 }
 
-// stream looks up the name of a tail that is not a literal.
+// stream looks up the stream of a tail whose name is computed, and not a literal.
 func (n *scanNode) stream(f *frame) (relation.Relation, error) {
 	v, err := n.name.eval(f)
 	if err != nil {
@@ -105,7 +105,7 @@ func (n *scanNode) stream(f *frame) (relation.Relation, error) {
 type viewedStream struct {
 	desc   *relation.Desc
 	stream relation.Relation
-	at     []int // the stream's column for each of desc; -1 for one that is not used
+	at     []int // for each column of desc, the index of the stream's column; -1 if it is not used
 }
 
 // viewStream finds the used columns of desc in a stream, by their names.

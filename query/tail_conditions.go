@@ -36,12 +36,12 @@ func (c *tailRule) checkConditions(root planNode, w *work) {
 	}
 }
 
-// mayFollow reports whether the tail n may follow the stream that the ordinary scan other reads.
+// mayFollow reports whether the tail n and an ordinary scan may read the same stream.
 func (n *scanNode) mayFollow(other *scanNode) bool {
 	return !other.follow && (n.name != nil || n.rel.Desc().OID == other.rel.Desc().OID)
 }
 
-// isContinued reports whether a union combines a tail with a scan of the same stream's history, in one column.
+// isContinued reports whether one column of a union combines a tail with a scan of the same stream's history.
 func (c *tailRule) isContinued(tail *scanNode, united []sources) bool {
 	return slices.ContainsFunc(united, func(s sources) bool {
 		return slices.ContainsFunc(s, func(h scanColumn) bool {
@@ -64,7 +64,8 @@ func (t *tracer) asksEarlier(x columnTest) bool {
 	return x.other.name != x.column.name && (x.column.name == "entry_id" || !slices.ContainsFunc(t.tests, isKey))
 }
 
-// separates reports whether the conditions guarantee that an entry of the tail cannot match itself in the scan other.
+// separates reports whether the conditions guarantee that an entry of the tail cannot match itself when the other scan
+// reads it.
 func (t *tracer) separates(tail, other *scanNode) bool {
 	isFixedEnd := func(b bound) bool { return b.isLast() && !variesByOuterRow(b.value) }
 	return slices.ContainsFunc(other.bounds, isFixedEnd) || slices.ContainsFunc(t.tests, func(x columnTest) bool {
@@ -74,8 +75,8 @@ func (t *tracer) separates(tail, other *scanNode) bool {
 	})
 }
 
-// excludesItself reports whether the test keeps an entry t from matching itself as o. Examples are t.parent = o.id,
-// t.entry_id > o.entry_id and t.version - 1 = o.version.
+// excludesItself reports whether the test keeps an entry from matching itself. In these examples, t is the tail and o
+// is the other scan: t.parent = o.id, t.entry_id > o.entry_id, and t.version - 1 = o.version.
 func (x columnTest) excludesItself() bool {
 	calls := func(e expr, name string) bool { c, ok := e.(*call2); return ok && c.name == name }
 	switch {

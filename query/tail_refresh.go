@@ -62,7 +62,8 @@ type refresher struct {
 	plan  planNode
 	// scan is set if each row of the plan comes from one entry of one stream, so that new entries only add rows.
 	scan *wrappedScan
-	// spent is the cost of the lookups before the first call of next, as a number of scanned entries.
+	// spent is the cost of the lookups that were made before the first call of the method next. The unit is the time
+	// to scan one entry.
 	spent int64
 }
 
@@ -96,9 +97,9 @@ func (r *run) refresher(p planNode) *refresher {
 	return &refresher{watch: w, plan: p}
 }
 
-// next returns a plan for the missing rows, or nil if the kept rows are up to date. If replaces is true, the plan
-// returns all rows, and the step must first drop the rows that it has kept. On the first call, replaces is always
-// true.
+// next returns a plan for the missing rows, or nil if the kept rows are up to date. If the result replaces is true,
+// the plan returns all rows, and the step must first drop the rows that it has kept. That is always the case on the
+// first call.
 func (f *refresher) next() (_ planNode, replaces bool, err error) {
 	before := f.watch.counts
 	if changed, err := f.watch.hasChanged(); !changed {

@@ -49,7 +49,7 @@ type tailRule struct {
 	err     error
 
 	starts       map[*query]bool    // subqueries that say where a tail begins or ends
-	presentStart bool               // one of starts reads a system relation or a page, which have no snapshot
+	presentStart bool               // one of those subqueries reads a system relation or a page, which no snapshot covers
 	hasHistory   bool               // a branch of UNION ALL reads streams, and no tail
 	positions    map[*scanNode]bool // the scans on the left side of a lateral tail
 	forEachEntry map[*scanNode]bool
@@ -173,7 +173,7 @@ func (c *tailRule) checkJoin(n *joinNode) {
 		for _, scan := range reads.tables {
 			c.positions[scan] = true
 		}
-		// Tails that end are opened one after the other.
+		// Finite tails are opened one after the other, so each may delay the next.
 		c.waited = c.waited || (!right.endless && readsOf(n.right).waits)
 	default:
 		c.checkBeside(n.right, n.left, n.preserves(leftSide))
@@ -186,7 +186,7 @@ func (c *tailRule) checkBeside(tail, joined planNode, returnsUnmatched bool) {
 	c.checkAnew(joined)
 }
 
-// checkAnew checks a plan that is read for each entry.
+// checkAnew checks a plan that is read anew for each entry of a tail.
 func (c *tailRule) checkAnew(root planNode) {
 	walkPlan(root, func(p planNode) bool {
 		if c.checked[p] {

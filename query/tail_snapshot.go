@@ -9,8 +9,8 @@ import "context"
 //
 // So a history reads the statement's snapshot, and so does every expression that says where a tail begins or ends.
 
-// enterSnapshot makes the following scans read the statement's snapshot. To undo that, pass its result to
-// leaveSnapshot.
+// enterSnapshot makes the scans that are opened from now on read the statement's snapshot. To undo that, pass its
+// result to leaveSnapshot.
 func (r *run) enterSnapshot() (former bool) {
 	former, r.atSnapshot = r.atSnapshot, true
 	return former

@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A tail begins at its argument, or at the lower bound of its entry_id. Without either it begins at the statement's snapshot.
+// A tail begins at the entry that its argument names, or at the lower bound on its entry_id. If it has neither, it
+// begins where the statement's snapshot ends.
 
 // start returns the stream that a tail reads, and its ranges.
 func (n *scanNode) start(f *frame) (_ relation.Relation, spans relation.Spans, appended relation.Span, err error) {

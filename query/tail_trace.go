@@ -37,9 +37,10 @@ func (c scanColumn) isPosition() bool {
 	return at == d.EntryID || at == d.AppendedAt || (d.Key != nil && d.Key.Version > 0 && at == d.Key.Version)
 }
 
-// columnTest is "left op right", where left is computed from column, and right from other. right is nil in a test for null.
+// columnTest is a comparison "left op right". The field column is the source of the left operand, and the field other
+// is the source of the right operand. A test for null has no right operand.
 type columnTest struct {
-	column, other scanColumn // other is zero if right does not come from a scan
+	column, other scanColumn // the field other is zero if the right operand does not come from a scan
 	left, right   expr
 	op            string
 	role

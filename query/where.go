@@ -45,7 +45,7 @@ func accessOf(rel relation.Relation, c comparison) access {
 
 // selection is a set of rows: the intersection of its spans, keys and lookups. The zero selection includes all rows.
 type selection struct {
-	spans   [byKey]relation.Spans // by access; nil is no limit
+	spans   [byKey]relation.Spans // indexed by access; nil is no limit
 	keys    []relation.IndexKey
 	lookups []relation.Lookup // see where_index.go
 }
@@ -60,7 +60,7 @@ func (s selection) isEmpty() bool {
 		slices.ContainsFunc(s.keys, func(key relation.IndexKey) bool { return len(key.Values) == 0 })
 }
 
-// along returns the ids, times or versions that the rows may have.
+// The method along returns the ids, times or versions that the rows may have.
 func (s selection) along(by access) relation.Spans {
 	if s.spans[by] == nil {
 		return relation.Spans{relation.FullSpan()}
@@ -141,7 +141,7 @@ func (l locator) locate(t term) (s selection) {
 	return s
 }
 
-// compare is locate for one comparison. With an error, it returns all rows.
+// compare is like locate, for one comparison. If it returns an error, the selection includes all rows.
 func (l locator) compare(c comparison) (selection, error) {
 	if accessOf(l.rel, c) == noAccess && l.indexes.answering(c) == nil {
 		return selection{}, nil
@@ -156,7 +156,7 @@ func (l locator) compare(c comparison) (selection, error) {
 	return l.among(c, []Value{v}), nil
 }
 
-// among returns the rows that satisfy a comparison with any of some values.
+// The method among returns the rows that satisfy a comparison with at least one of the given values.
 func (l locator) among(c comparison, values []Value) selection {
 	by := accessOf(l.rel, c)
 	if by == byKey {

@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// Indexes are chosen when a scan opens, since an argument may decide whether an expression is that of an index.
+// Indexes are chosen when a scan opens, since the value of a parameter may decide whether an expression matches the
+// expression of an index.
 
 // indexSet holds the indexes that cover all rows of one scan. The zero value is empty.
 type indexSet struct {
@@ -63,8 +64,8 @@ func (set indexSet) signature(e expr) string {
 	return signature(e, set.f, set.number)
 }
 
-// on returns an index on e that can find ranges, or nil. For an equality, it prefers an index with hashes. Otherwise
-// it prefers a sorted index.
+// The method on returns an index on e, or nil if there is no suitable one. For an equality, it prefers an index with
+// hashes. Otherwise the index must be able to find ranges, and a sorted index is preferred.
 func (set indexSet) on(e expr, equality bool) (found *relation.Index) {
 	text := ""
 	for _, x := range set.list {
@@ -111,7 +112,7 @@ func (c comparison) comparesAlike() bool {
 	return datum.HashCompatible(c.operand.typ(), c.t) || isFloat(c.operand.typ()) && isFloat(c.t)
 }
 
-// among returns the rows that satisfy a comparison with any of some values.
+// The method among returns the rows that satisfy a comparison with at least one of the given values.
 func (set indexSet) among(c comparison, values []Value) selection {
 	x := set.answering(c)
 	l := relation.Lookup{Kind: relation.LookupAny, Index: x}
@@ -138,7 +139,8 @@ func (set indexSet) among(c comparison, values []Value) selection {
 	return selection{lookups: []relation.Lookup{l}}
 }
 
-// rangeOf returns bounds of the values of an index that satisfy a comparison with v. Null is no bound.
+// rangeOf returns the lowest and the highest indexed value that may satisfy a comparison with v. A null result means
+// that there is no bound on that side.
 func (set indexSet) rangeOf(indexed OID, c comparison, v Value) (low, high Value, exclusive bool) {
 	var span relation.Span
 	switch {
@@ -186,7 +188,7 @@ func localTimesOf(t OID, c comparison, v Value, r *run) relation.Span {
 	return span
 }
 
-// partial returns look-ups of all rows of the partial indexes.
+// partial returns one look-up for each partial index. Each look-up selects all rows that its index covers.
 func (set indexSet) partial() (list []relation.Lookup) {
 	for _, x := range set.list {
 		if x.Conditions != nil && x.Ranks {
@@ -258,7 +260,7 @@ func mayBeIndexed(rel relation.Relation, e expr, equality bool) bool {
 	})
 }
 
-// mayFind reports whether the scan may have any way to the rows that satisfy a comparison.
+// mayFind reports whether the scan may have a way to find the rows that satisfy a comparison without reading all rows.
 func (n *scanNode) mayFind(c comparison) bool {
 	if shown := clockOf(c.operand).column; shown != nil && mayBeIndexed(n.rel, shown, false) {
 		return true

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// keysOf returns the rows whose indexed column satisfies a comparison with any of some values.
+// keysOf returns the rows whose indexed column satisfies a comparison with at least one of the given values.
 func keysOf(c comparison, values []Value) selection {
 	key := relation.IndexKey{Column: c.column, Values: make([]Value, 0, len(values))}
 	for _, v := range values {
@@ -25,7 +25,8 @@ func keysOf(c comparison, values []Value) selection {
 	return selection{keys: []relation.IndexKey{key}}
 }
 
-// uniteKeys adds the values of others to the keys for the same columns, and drops the remaining keys.
+// uniteKeys returns the union of two lists of keys. For a column that both lists restrict, it combines their values.
+// It drops a key whose column only one list restricts.
 func uniteKeys(keys, others []relation.IndexKey) []relation.IndexKey {
 	out := keys[:0]
 	for _, key := range keys {

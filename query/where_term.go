@@ -109,7 +109,7 @@ func (isKnown termReader) read(cond expr, not bool) term {
 	return term{kind: comparedTerm, comparison: c.of(c.operand)}
 }
 
-// of returns the comparison with another operand.
+// The method of returns a copy of the comparison that has another operand.
 func (c comparison) of(operand expr) comparison {
 	c.operand = operand
 	if source := cmp.Or(bareColumn(withoutWidening(operand)), clockOf(operand).column); source != nil && c.column >= 0 {
@@ -188,8 +188,9 @@ func anyOf(parts ...term) term {
 	return term{kind: orTerm, parts: parts}
 }
 
-// limits reports whether the term can restrict a scan, given which comparisons are useful for that. An AND needs one
-// such part. In an OR, every other part must either restrict too, or be one that known values can rule out.
+// limits reports whether the term can restrict a scan. The function useful says which comparisons can do that. An AND
+// needs one part that restricts the scan. An OR needs one such part too, and each of its other parts must either
+// restrict the scan, or be a part that known values can rule out.
 func (t term) limits(useful func(comparison) bool) bool {
 	found := t.kind == comparedTerm && useful(t.comparison)
 	for _, part := range t.parts {

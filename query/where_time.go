@@ -11,13 +11,14 @@ import (
 // clock is an expression that shows a timestamptz column in the session's time zone, perhaps rounded down: a cast to
 // date or timestamp, or date_trunc.
 type clock struct {
-	column *column       // nil if the expression is no clock
+	column *column       // nil if the expression is not a clock
 	unit   time.Duration // the most time that the rounding can remove
 }
 
 const day = 24 * time.Hour
 
-// truncations are the units of date_trunc. The longer ones have a spare day, for a change of the zone's offset.
+// truncations maps the units of date_trunc to their greatest lengths. The longer units include an extra day, to allow
+// for a change of the zone's offset.
 var truncations = map[string]time.Duration{
 	"second": time.Second, "minute": time.Minute, "hour": time.Hour, "day": day,
 	"week": 8 * day, "month": 32 * day, "quarter": 93 * day, "year": 367 * day,

@@ -31,10 +31,10 @@ type window struct {
 // frameOffsets holds the distances of a frame's start and end from the current row, if the frame clause gives them.
 type frameOffsets struct{ start, end Value }
 
-// frameEdge is where the last frame began or ended.
+// frameEdge is where the previous row's frame began or ended.
 type frameEdge struct {
 	at     int
-	groups int // the number of peer groups before at, in mode GROUPS
+	groups int // in mode GROUPS, the number of peer groups before the edge
 }
 
 // compare compares rows by some keys of the window.

@@ -15,7 +15,7 @@ type movingAggregate struct {
 	call     *windowCall
 	state    *aggState
 	budget   memory.Budget
-	from, to int  // the rows that are in state, to excluded
+	from, to int  // the aggregate's state includes the rows from..to-1
 	removes  bool // the aggregate can take rows out
 }
 

@@ -40,8 +40,8 @@ func (w *window) excluded(i int) bool {
 	return false
 }
 
-// nth returns the index of the n-th row of the frame (from 0), or from its end if last;
-// ok is false if the frame has fewer.
+// nth returns the index of the frame's n-th row, counted from 0. If last is true, it counts from the end of the frame.
+// ok is false if the frame has too few rows.
 func (w *window) nth(n int, last bool) (int, bool) {
 	if w.call.frame.exclude == excludeNone {
 		i := w.from + n
@@ -71,12 +71,12 @@ func (w *window) nth(n int, last bool) (int, bool) {
 type rangeOffset struct {
 	key, offset *slot
 	bound       expr
-	order       builtins.Ordering // of a key and a bound
-	zero        Value             // of the type of offset
+	order       builtins.Ordering // compares a key with a bound
+	zero        Value             // the zero value of the offset's type
 	desc        bool
 }
 
-// rangeOffsetTypes are the types of offsets that a type of ORDER BY takes.
+// rangeOffsetTypes returns the types that an offset may have, given the type of the ORDER BY key.
 func rangeOffsetTypes(key OID) []OID {
 	switch key {
 	case datum.Int2OID, datum.Int4OID:
@@ -136,7 +136,8 @@ func (a *analyzer) rangeBound(w *windowCall, n *pg_query.Node, preceding bool, s
 // timePart returns the microseconds of an interval, without its days and months.
 func timePart(_ *builtins.Call, v Value) (Value, error) { return datum.Int(v.Interval().Micros), nil }
 
-// offsetType chooses the type of an offset by what was written.
+// offsetType chooses the type of an offset, given the type of the key and the type of the expression that the
+// statement has written.
 func offsetType(key, have OID) (OID, error) {
 	types := rangeOffsetTypes(key)
 	if types == nil {
@@ -211,7 +212,7 @@ func (w *window) rangeEdge(b frameBound, offset Value, e *frameEdge, start bool)
 	return e.at, err
 }
 
-// key is the value of ORDER BY of row i.
+// key returns the value of the ORDER BY key in row i.
 func (w *window) key(i int) (Value, error) {
 	row, err := w.rows.row(i)
 	if err != nil {

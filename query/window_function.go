@@ -71,7 +71,7 @@ func nthValue(w *window) (Value, error) {
 // ntile spreads the rows over n buckets. If they do not divide evenly, the first buckets get one extra row. Counting
 // starts at the first row whose argument is not null.
 func ntile(w *window) (Value, error) {
-	if w.buckets.IsNull() { // the first argument that is not null counts
+	if w.buckets.IsNull() { // use the first argument that is not null
 		v, err := w.arg(0, w.current)
 		if err != nil || v.IsNull() {
 			return Value{}, err

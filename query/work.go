@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxPlanParts bounds the expressions and columns of a plan, with all their copies. A statement without copies has
-	// at most half a million.
+	// maxPlanParts bounds the number of expressions and columns in a plan, including all their copies. A statement
+	// that needs no copies has at most half a million.
 	maxPlanParts = 4_000_000
 	// maxPlanDepth is twice the depth of any tree that the parser admits. A plan gets deeper only through references
 	// to WITH queries and named windows.
@@ -24,7 +24,7 @@ const (
 	// For the first freeSteps steps, planning neither waits for a turn on a processor nor checks the heap. After that,
 	// it does both every stepsPerLook steps.
 	freeSteps, stepsPerLook = 16_384, 256
-	// From hugeSteps on, planning is itself a likely cause of a full heap.
+	// Once planning has taken hugeSteps steps, it is itself a likely cause of a full heap.
 	hugeSteps = 250_000
 )
 

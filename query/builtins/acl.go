@@ -51,7 +51,8 @@ func aclDefault(c *Call, kind, owner Value) (Value, error) {
 	return c.Catalog.ACL(rights.DefaultACL(k, rights.OID(owner.Int()))), nil
 }
 
-// privilege makes has_table_privilege and the like: [role,] object, [column,] privileges.
+// privilege implements has_table_privilege and similar functions. Their arguments are ([role,] object, [column,]
+// privileges).
 func privilege(p *pgdata.Proc) FnN {
 	word, _ := strings.CutSuffix(strings.TrimPrefix(p.Name, "has_"), "_privilege")
 	kind := map[string]OID{
@@ -80,7 +81,7 @@ func privilege(p *pgdata.Proc) FnN {
 		}
 		access, of, known := c.Catalog.AccessTo(kind, word == "database", object)
 		switch {
-		case of == 0: // every role may use types, functions and others
+		case of == 0: // every role may use types, functions and similar objects
 			return datum.Bool(true), nil
 		case !known:
 			return Value{}, nil
@@ -89,7 +90,7 @@ func privilege(p *pgdata.Proc) FnN {
 	}
 }
 
-// namedObject finds an object by its name; 0 if objects of its kind have no OIDs here.
+// namedObject finds the OID of an object by its name. It returns 0 if objects of that kind have no OIDs in WALLE.
 func namedObject(c *Call, kind OID, name string) (OID, error) {
 	if kind == 0 {
 		return 0, nil

@@ -154,8 +154,8 @@ func (a *numericSum) Result(*Call) (Value, error) {
 	return numericValue(a.sum.Total(), nil)
 }
 
-// floatSums holds count, sum and the sum of squared differences (Youngs and Cramer, as
-// PostgreSQL has it), from which sum, avg, variance and stddev follow.
+// floatSums holds the count, the sum, and the sum of squared differences from the mean. The aggregates sum, avg,
+// variance and stddev are computed from these. Like PostgreSQL, it uses the algorithm of Youngs and Cramer.
 type floatSums struct {
 	n, sx, sxx float64
 	finish     func(*floatSums) (Value, error)
@@ -188,7 +188,7 @@ func (a *floatSums) Result(*Call) (Value, error) {
 	return a.finish(a)
 }
 
-// plainSum is sum(float4) and sum(float8): no Youngs-Cramer.
+// plainSum implements sum(float4) and sum(float8), which need only the sum, and not the other fields of floatSums.
 type plainSum struct {
 	any    bool
 	sum    float64
@@ -494,7 +494,7 @@ func foldAggregates(def func(string, func([]OID, OID) Aggregator)) {
 	}
 }
 
-// collectAggregates defines the aggregates that collect their values. These receive nulls too.
+// collectAggregates defines the aggregates that collect their values. They are not strict, so they also receive nulls.
 func collectAggregates(m map[string]aggDef) {
 	m["string_agg(text,text)"] = aggDef{make: func([]OID, OID) Aggregator { return &stringAgg{} }}
 	m["string_agg(bytea,bytea)"] = m["string_agg(text,text)"]

@@ -35,10 +35,10 @@ func (a *modeAgg) Result(*Call) (Value, error) { return a.best, nil }
 // the input values that those fractions need.
 type percentile struct {
 	rows      int
-	next      int           // the number of the next value
-	values    map[int]Value // by number
+	next      int           // the position of the next input value
+	values    map[int]Value // the needed input values, by their position
 	fractions []Value
-	array     *datum.Array // the shape of the fractions, nil for one
+	array     *datum.Array // the array of fractions; nil for a single fraction
 	pick      percentilePick
 	elem      OID
 }
@@ -138,8 +138,8 @@ type HypotheticalRow struct {
 	name    string
 	row     []Value
 	rows    int
-	before  int64   // rows before it
-	groups  int64   // groups of equal rows among them
+	before  int64   // how many input rows sort before the hypothetical row
+	groups  int64   // how many groups of equal rows those rows form
 	last    []Value // the first row of the last group
 	peers   int64
 	Compare func(a, b []Value) int // as WITHIN GROUP says

@@ -6,8 +6,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// pairSums holds the sums of pairs (Y, X) from which correlation and regression follow
-// (Youngs and Cramer, as PostgreSQL has it).
+// pairSums holds the sums over pairs (Y, X) from which correlation and regression are computed. Like PostgreSQL, it
+// uses the algorithm of Youngs and Cramer.
 type pairSums struct {
 	n, sx, sxx, sy, syy, sxy float64
 	finish                   func(*pairSums) (float64, bool)

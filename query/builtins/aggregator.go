@@ -24,7 +24,7 @@ type OrderedAggregator interface {
 	Direct(v []Value, rows int) error
 }
 
-// aggDef makes the aggregators of one aggregate. Strict ones are not given nulls.
+// aggDef creates the aggregators of one aggregate. The aggregators of a strict aggregate never receive nulls.
 type aggDef struct {
 	strict bool
 	make   func(types []OID, result OID) Aggregator

@@ -10,7 +10,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// ofDimension makes a function of one dimension of an array. It is null if the array lacks that dimension.
+// ofDimension returns a SQL function that applies f to one dimension of an array. That function returns null if the
+// array lacks the dimension.
 func ofDimension(f func(lower, length int64) int64) Fn2 {
 	return func(_ *Call, a, dim Value) (Value, error) {
 		d, i := a.Array().Dims, dim.Int()-1
@@ -28,7 +29,7 @@ func arrayNdims(_ *Call, a Value) (Value, error) {
 	return Value{}, nil
 }
 
-// arrayOrEmpty is the array, or an empty one for null.
+// arrayOrEmpty returns the array in v, or an empty array if v is null.
 func arrayOrEmpty(v Value, t OID) *datum.Array {
 	if v.IsNull() {
 		return &datum.Array{Elem: datum.ElemType(t)}
@@ -267,7 +268,7 @@ func textToArray(c *Call, v []Value) (Value, error) {
 
 func cardinality(v Value) int64 { return int64(len(v.Array().Elems)) }
 
-// maxArray is PostgreSQL's limit on the elements of an array; ours is lower.
+// maxArray is PostgreSQL's limit on the number of elements in an array. WALLE's own limit is lower.
 const maxArray = 134217727
 
 // checkBounds checks the dimensions or lower bounds of array_fill.
@@ -281,7 +282,7 @@ func checkBounds(v Value) error {
 	return nil
 }
 
-// arrayFill makes an array of one value.
+// arrayFill implements array_fill, which makes an array whose elements all have the same value.
 func arrayFill(c *Call, v []Value) (Value, error) {
 	if slices.ContainsFunc(v[1:], Value.IsNull) {
 		return Value{}, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "dimension array or low bound array cannot be null")

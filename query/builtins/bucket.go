@@ -36,7 +36,7 @@ func floatBucket(_ *Call, v []Value) (Value, error) {
 	case x >= high:
 		return width4.value(n+1, true)
 	}
-	// Halves keep the differences finite.
+	// If the difference of the bounds overflows, compute with half of each value.
 	if math.IsInf(high-low, 0) {
 		x, low, high = x/2, low/2, high/2
 	}

@@ -29,7 +29,7 @@ type (
 	FnN = func(*Call, []Value) (Value, error)
 )
 
-// The following turn plain Go functions into functions of SQL.
+// The following functions turn plain Go functions into SQL functions.
 
 func text1(f func(string) string) Fn1 {
 	return func(_ *Call, a Value) (Value, error) { return datum.String(f(a.Str())), nil }

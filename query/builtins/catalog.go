@@ -59,7 +59,7 @@ func objectDescription(c *Call, v []Value) (Value, error) {
 }
 
 // toReg implements to_regclass and similar functions. They return null where the cast would find no object, or more
-// than one. missing is the cast's error for that case.
+// than one. The parameter missing is the SQLSTATE with which the cast reports that there is no such object.
 func toReg(typ OID, missing string) Fn1 {
 	return func(c *Call, v Value) (Value, error) {
 		oid, err := c.Catalog.ObjectOID(typ, v.Str())
@@ -86,7 +86,7 @@ func typeNames(_ *Call, v Value) (Value, error) {
 // sizePretty is pg_size_pretty(bigint).
 func sizePretty(_ *Call, v Value) (Value, error) { return prettySize(apd.NewBigInt(v.Int())), nil }
 
-// sizePrettyNumeric is pg_size_pretty(numeric), of sums.
+// sizePrettyNumeric implements pg_size_pretty(numeric), which queries usually apply to a sum of sizes.
 func sizePrettyNumeric(_ *Call, v Value) (Value, error) {
 	d := v.Numeric()
 	switch {

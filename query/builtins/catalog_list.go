@@ -20,7 +20,7 @@ func keywords(*Call, []Value) (SetRows, error) {
 	return tableRows(rows), nil
 }
 
-// tokenTypes is ts_token_type(), of the one parser that there is.
+// tokenTypes implements ts_token_type(). There is only one parser for text search.
 func tokenTypes(*Call, []Value) (SetRows, error) {
 	var rows [][]Value
 	for _, t := range pgdata.Tokens() {

@@ -5,7 +5,7 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// comparison makes =, <>, <, <=, > and >= of two types that have an order in common.
+// comparison implements =, <>, <, <=, > and >= for two types that have a common order.
 func comparison(name string, left, right OID) (Fn2, bool) {
 	if datum.IsNumber(left) && datum.IsNumber(right) {
 		fn, ok := intComparisons[name]

@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// encodingOf finds an encoding by its name. what describes the argument in the error message.
+// encodingOf finds an encoding by its name. The parameter what describes the argument in the error message.
 func encodingOf(what string, name Value) (*datum.Encoding, error) {
 	if e := datum.FindEncoding(name.Str()); e != nil {
 		return e, nil
@@ -35,7 +35,7 @@ func convertTo(_ *Call, text, name Value) (Value, error) {
 	return datum.Bytes(data), err
 }
 
-// convert goes by way of UTF-8.
+// convert converts a text from one encoding to another, with UTF-8 as the intermediate form.
 func convert(_ *Call, v []Value) (Value, error) {
 	from, err := encodingOf("source encoding", v[1])
 	if err != nil {

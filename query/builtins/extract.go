@@ -16,7 +16,7 @@ type extractor func(c *Call, unit string, v Value) (d *apd.Decimal, ok bool)
 func whole(n int64) *apd.Decimal               { return datum.NumericFromInt(n) }
 func scaled(n int64, scale int32) *apd.Decimal { return apd.New(n, -scale) }
 
-// unitNames finds the name of a field by its spellings.
+// unitNames maps each spelling of a field to the field's standard name.
 var unitNames = func() map[string]string {
 	names := map[string]string{}
 	for name, spellings := range map[string]string{
@@ -35,7 +35,7 @@ var unitNames = func() map[string]string {
 	return names
 }()
 
-// unitName folds the spellings of a field.
+// unitName returns the standard name of a field, given any of its spellings.
 func unitName(s string) string {
 	s = strings.ToLower(s)
 	if name, ok := unitNames[s]; ok {
@@ -48,7 +48,7 @@ var knownUnits = map[string]bool{"microseconds": true, "milliseconds": true, "se
 	"week": true, "month": true, "quarter": true, "year": true, "decade": true, "century": true, "millennium": true, "julian": true,
 	"isoyear": true, "dow": true, "isodow": true, "doy": true, "epoch": true, "timezone": true, "timezone_h": true, "timezone_m": true}
 
-// clockField extracts from the time within a day or an interval.
+// clockField extracts a field from a time of day, or from the time part of an interval.
 func clockField(unit string, us int64) (*apd.Decimal, bool) {
 	seconds := us % datum.MicrosPerMinute
 	switch unit {
@@ -116,8 +116,8 @@ func bcYear(year int) int {
 	return year
 }
 
-// ever returns the value of a field for an infinite date or timestamp. That is infinity for a field that grows without
-// end, such as the year, and otherwise null.
+// The function ever returns the value of a field for an infinite date or timestamp. That is infinity for a field that
+// grows without end, such as the year, and null for any other field.
 func ever(unit string, negative bool) *apd.Decimal {
 	switch unit {
 	case "year", "decade", "century", "millennium", "julian", "isoyear", "epoch":
@@ -126,7 +126,7 @@ func ever(unit string, negative bool) *apd.Decimal {
 	return nil
 }
 
-// localField extracts from a wall clock.
+// localField extracts a field from a local date and time.
 func localField(unit string, us int64) (*apd.Decimal, bool) {
 	days := datum.TimestampToDate(us)
 	clock := us - days*datum.MicrosPerDay
@@ -228,7 +228,8 @@ func intervalField(_ *Call, unit string, v Value) (*apd.Decimal, bool) {
 	return nil, false
 }
 
-// extract makes extract() of numeric, and date_part() of float8.
+// extract implements the SQL function extract(), which returns a numeric. If float is true, it implements date_part(),
+// which returns a float8.
 func extract(field extractor, float bool) Fn2 {
 	return func(c *Call, unit, v Value) (Value, error) {
 		name := unitName(unit.Str())
@@ -252,8 +253,8 @@ var clockUnits = map[string]int64{
 	"hour": datum.MicrosPerHour, "day": datum.MicrosPerDay,
 }
 
-// truncateLocal implements date_trunc for a local time. known is false if the unit is not supported, and ok is false
-// if the result is out of range.
+// truncateLocal implements date_trunc for a local time. The result known is false if the unit is not supported, and ok
+// is false if the truncated time is out of range.
 func truncateLocal(unit string, us int64) (out int64, known, ok bool) {
 	if length := clockUnits[unit]; length != 0 {
 		rest := floorMod(us, length)
@@ -306,13 +307,13 @@ func truncate(unit string, us int64, t OID) (int64, error) {
 	return 0, badTruncation(unit, t)
 }
 
-// badTruncation is the error for a unit that values of type t cannot be truncated to. PostgreSQL knows
-// other units here than extract does.
+// badTruncation returns the error for a unit to which values of type t cannot be truncated. PostgreSQL's date_trunc
+// recognizes a different set of units than its extract does.
 func badTruncation(unit string, t OID) error {
 	return badUnit(unit, t, strings.HasPrefix(unitName(unit), "timezone"))
 }
 
-// badUnit is the error for a unit that type t lacks. known says that another type has it.
+// badUnit returns the error for a unit that type t lacks. The parameter known says that another type has the unit.
 func badUnit(unit string, t OID, known bool) error {
 	if known {
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "unit \"%s\" not supported for type %s", strings.ToLower(unit), datum.TypeName(t))
@@ -328,7 +329,7 @@ func timestampTrunc(_ *Call, unit, v Value) (Value, error) {
 	return datum.Micros(us), err
 }
 
-// zonedTrunc truncates on the wall clock of the session, or of the zone given.
+// zonedTrunc truncates a timestamptz in local time. It uses the zone that the call names, or else the session's zone.
 func zonedTrunc(c *Call, v []Value) (Value, error) {
 	if !isFinite(v[1]) {
 		return v[1], nil
@@ -346,13 +347,14 @@ func zonedTrunc(c *Call, v []Value) (Value, error) {
 		return Value{}, err
 	}
 	if length := clockUnits[unitName(v[0].Str())]; length != 0 && length < datum.MicrosPerDay {
-		// Keeping the offset is right even in the hour that repeats when the clocks go back.
+		// For a unit shorter than a day, keep the zone's offset. That is right even in the hour that repeats when the
+		// clocks go back.
 		return datum.Micros(v[1].Micros() - (local - us)), nil
 	}
 	return datum.Micros(c.clock.FromLocal(us, loc)), nil
 }
 
-// calendarUnits are the units that consist of whole months, in months.
+// calendarUnits maps each unit that consists of whole months to its length in months.
 var calendarUnits = map[string]int32{"month": 1, "quarter": 3, "year": 12, "decade": 120, "century": 1200, "millennium": 12000}
 
 func intervalTrunc(_ *Call, unit, v Value) (Value, error) {

@@ -19,7 +19,7 @@ func floatUnderflow() error {
 	return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "value out of range: underflow")
 }
 
-// floatOp makes an operator of two floats; single says that the result is a float4.
+// floatOp makes an operator on two floats. The parameter single says that the result is a float4.
 func floatOp(op func(a, b float64) float64, single bool) Fn2 {
 	return func(_ *Call, a, b Value) (Value, error) {
 		x, y := a.Float(), b.Float()
@@ -70,7 +70,7 @@ func float1(f func(float64) float64) Fn1 {
 	}
 }
 
-// within makes a function that is defined between low and high only.
+// The function within wraps a function that is defined only between low and high.
 func within(f func(float64) float64, low, high float64) Fn1 {
 	return func(_ *Call, a Value) (Value, error) {
 		if a.Float() < low || a.Float() > high {

@@ -136,7 +136,8 @@ func (f *formatter) width(s string) (int, string, error) {
 	return int(w.Int()), rest, err
 }
 
-// argument returns the index of the argument that is meant; without a position, the next.
+// argument returns the index of the argument that a format specifier refers to. If the specifier gives no position,
+// that is the next argument.
 func (f *formatter) argument(position int) (int, error) {
 	if position < 0 {
 		position = f.next

@@ -138,7 +138,7 @@ func unicodeEscape(s string) (r rune, rest string, ok bool) {
 	return 0, "", false
 }
 
-// quoteAny is quote_literal and quote_nullable of anything, by its text form.
+// quoteAny implements quote_literal and quote_nullable for a value of any type, by quoting the value's text form.
 func quoteAny(c *Call, v Value) (Value, error) {
 	if v.IsNull() {
 		return datum.String("NULL"), nil

@@ -14,7 +14,7 @@ import (
 const (
 	methodProperties = "can_order can_unique can_multi_col can_exclude can_include"
 	indexProperties  = "clusterable index_scan bitmap_scan backward_scan"
-	// The properties that a column has; the next line lists those that it lacks.
+	// These constants list the properties that a column of an index has, and the properties that it lacks.
 	columnProperties = "orderable returnable search_array search_nulls"
 	notOfColumns     = "distance_orderable"
 )
@@ -25,7 +25,7 @@ var propertiesOf = map[string]string{
 	"spgist": "can_exclude can_include", "gin": "can_multi_col", "brin": "can_multi_col",
 }
 
-// property returns true for a name in has, false for a name in hasNot, and otherwise null.
+// property returns true if the name is in the list has, false if it is in the list hasNot, and otherwise null.
 func property(name Value, has, hasNot string) (Value, error) {
 	word := strings.ToLower(name.Str())
 	switch {
@@ -72,7 +72,7 @@ func amHasProperty(_ *Call, am, name Value) (Value, error) {
 		return Value{}, nil
 	}
 	has, ok := propertiesOf[methods.Field(row, "amname").Str()]
-	if !ok { // the method of tables
+	if !ok { // this access method is for tables, and not for indexes
 		return Value{}, nil
 	}
 	return property(name, has, methodProperties)

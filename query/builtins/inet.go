@@ -34,7 +34,7 @@ func inetFamily(v Value) int64 {
 	return 6
 }
 
-// setMaskLength is set_masklen, for which -1 is the whole address.
+// setMaskLength implements set_masklen. A length of -1 means the length of the whole address.
 func setMaskLength(c *Call, v, length Value) (Value, error) {
 	address, bits := v.Inet().Addr(), int(length.Int())
 	if bits == -1 {

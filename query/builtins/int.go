@@ -137,7 +137,8 @@ func (w intWidth) lcm(c *Call, a, b Value) (Value, error) {
 	return w.value(max(n, -n), ok && n != math.MinInt64)
 }
 
-// intFunctions registers arithmetic for every pair of widths: the result has the wider one.
+// intFunctions registers the arithmetic for every pair of integer widths. The result of an operation has the greater
+// of the two widths.
 func intFunctions() map[string]any {
 	m := map[string]any{}
 	for _, k := range []struct {

@@ -41,7 +41,7 @@ func interval1(f func(datum.Interval) (datum.Interval, error)) Fn1 {
 // makeInterval is make_interval(years, months, weeks, days, hours, mins, secs), all with
 // defaults of zero.
 func makeInterval(_ *Call, given []Value) (Value, error) {
-	var v [7]Value // those that are left out read as 0
+	var v [7]Value // an omitted argument counts as 0
 	copy(v[:], given)
 	months, days := v[0].Int()*12+v[1].Int(), v[2].Int()*7+v[3].Int()
 	fraction := math.RoundToEven(v[6].Float() * 1e6)

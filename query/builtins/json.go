@@ -19,7 +19,7 @@ func jsonOf(t OID, v Value) (*datum.JSON, error) {
 	return datum.ParseRawJSON(v.Str())
 }
 
-// jsonValue makes a value of the type from a node; nil is null.
+// jsonValue converts a node to a value of type t, which is json or jsonb. A nil node becomes null.
 func jsonValue(t OID, j *datum.JSON) Value {
 	switch {
 	case j == nil:
@@ -75,7 +75,7 @@ func step(j *datum.JSON, key string) *datum.JSON {
 	return member(j, key)
 }
 
-// access makes -> and ->>; asText says which.
+// access implements ->> if asText is true, and otherwise ->.
 func access(find func(j *datum.JSON, key Value) *datum.JSON, asText bool) Fn2 {
 	return func(c *Call, doc, key Value) (Value, error) {
 		if c.Types[0] == datum.JSONOID && c.Types[1] == datum.TextOID {
@@ -227,7 +227,7 @@ func jsonConcat(_ *Call, a, b Value) (Value, error) {
 	return datum.JSONValue(array(slices.Concat(list(x), list(y)))), nil
 }
 
-// without drops the members or elements for which drop is true.
+// The function without returns j minus the members or elements for which drop returns true.
 func without(j *datum.JSON, drop func(i int) bool) *datum.JSON {
 	out := &datum.JSON{Kind: j.Kind}
 	for i, e := range j.Elems {

@@ -111,7 +111,7 @@ func buildArray(c *Call, v []Value) (Value, error) {
 	return fromText(c, append(buf, ']'))
 }
 
-// buildObject is json_build_object: names and values in turn.
+// buildObject implements json_build_object, whose arguments alternate between names and values.
 func buildObject(c *Call, v []Value) (Value, error) {
 	if len(v)%2 != 0 {
 		return Value{}, pgerror.Newf(pgerrcode.InvalidParameterValue, "argument list must have even number of elements").
@@ -145,7 +145,7 @@ func appendPair(c *Call, buf []byte, i int, v []Value) ([]byte, error) {
 	return appendJSONValue(c.Codec, buf, c.Types[i+1], v[i+1]), nil
 }
 
-// jsonKey is the text of a key, which must be no array, record or json.
+// jsonKey returns the text of an object's key. The key must not be an array, a record or a json value.
 func jsonKey(c *Call, t OID, v Value) (string, error) {
 	switch {
 	case t == datum.JSONOID || t == datum.JSONBOID || v.Kind() == datum.KindArray || v.Kind() == datum.KindRecord:
@@ -216,7 +216,8 @@ func errNullName() error {
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "field name must not be null")
 }
 
-// jsonbAgg is jsonb_agg. It keeps trees, since these take many times the memory of their text.
+// jsonbAgg implements jsonb_agg. It parses each value at once, so that the budget counts the tree, which takes many
+// times the memory of the text.
 type jsonbAgg struct {
 	elems []*datum.JSON
 	buf   []byte

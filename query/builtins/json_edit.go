@@ -147,7 +147,7 @@ func jsonSetLax(c *Call, v []Value) (Value, error) {
 	return Value{}, pgerror.Newf(pgerrcode.InvalidParameterValue, "null_value_treatment must be \"delete_key\", \"return_target\", \"use_json_null\", or \"raise_exception\"")
 }
 
-// objectOfTexts is json_object: keys and values of text, in one array or in two.
+// objectOfTexts implements json_object. The keys and the values are texts, and come either in one array or in two.
 func objectOfTexts(c *Call, v []Value) (Value, error) {
 	keys, values, err := textPairs(v)
 	if err != nil {
@@ -193,7 +193,7 @@ func textPairs(v []Value) (keys, values []Value, err error) {
 	return keys, values, nil
 }
 
-// prettyArray is array_to_json(array, pretty): line feeds between the outermost elements.
+// prettyArray implements array_to_json(array, pretty). With pretty, it puts line feeds between the outermost elements.
 func prettyArray(c *Call, v []Value) (Value, error) {
 	if !v[1].Bool() || len(v[0].Array().Elems) == 0 {
 		return toJSON(c, v[0])

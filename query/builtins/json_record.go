@@ -60,7 +60,7 @@ func (r *recordReader) column(c RecordColumn, j *datum.JSON) (Value, error) {
 	return datum.ArrayValue(out), nil
 }
 
-// nestedDims counts the dimensions by the first elements.
+// nestedDims returns the dimensions of a nested array, judging each level by its first element.
 func nestedDims(j *datum.JSON) []datum.Dim {
 	var dims []datum.Dim
 	for ; j.Kind == datum.JSONArray; j = j.Elems[0] {
@@ -92,7 +92,7 @@ func (r *recordReader) elements(out *datum.Array, j *datum.JSON, dims []datum.Di
 	return nil
 }
 
-// value reads a node as the input function of the type reads its text.
+// value converts a JSON node to type t, by passing the node's text to the type's input function.
 func (r *recordReader) value(t OID, typmod int32, j *datum.JSON) (Value, error) {
 	s := jsonText(j)
 	if s.IsNull() {

@@ -26,9 +26,10 @@ func pathOf(c *Call, text string) (*compiledPath, error) {
 
 var noVariables = &datum.JSON{Kind: datum.JSONObject}
 
-// pathItems evaluates a path over a document, and passes the items to out. v holds the document, the path, and
-// optionally the variables and the flag silent. With silent, an error in the data only makes ok false. probing says
-// that only the first item matters. An item may be a closed node: see datum.Outline.
+// pathItems evaluates a path over a document, and passes the resulting items to the function out. v holds the SQL
+// arguments: the document, the path, and optionally the variables and the flag silent. In silent mode, an error in the
+// data only makes ok false. The parameter probing says that only the first item matters. An item may be a closed node:
+// see datum.Outline.
 func pathItems(c *Call, v []Value, silent, probing bool, out emit) (ok bool, err error) {
 	compiled, err := pathOf(c, v[1].Str())
 	if err != nil {
@@ -60,7 +61,7 @@ func pathItems(c *Call, v []Value, silent, probing bool, out emit) (ok bool, err
 	return false, err
 }
 
-// pathList collects the items; ok is as for pathItems.
+// pathList returns the items of pathItems as a list. ok has the same meaning as there.
 func pathList(c *Call, v []Value, silent bool) (list []*datum.JSON, ok bool, err error) {
 	kept := c.NewGrowingBudget("path")
 	ok, err = pathItems(c, v, silent, false, func(j *datum.JSON) error {

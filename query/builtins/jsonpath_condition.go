@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/query/regex"
 )
 
-// truth is three-valued.
+// truth is a value of three-valued logic: true, false or unknown.
 type truth uint8
 
 const (
@@ -28,7 +28,7 @@ func truthOf(b bool) truth {
 	return isFalse
 }
 
-// nested evaluates a filter over v as @.
+// nested evaluates the condition of a filter, in which @ stands for v.
 func (p *pathRun) nested(n *datum.PathNode, v *datum.JSON) (truth, error) {
 	outer := p.current
 	p.current = v

@@ -15,15 +15,15 @@ import (
 // pathRun evaluates one path over one document.
 type pathRun struct {
 	call    *Call
-	budget  memory.Budget  // of the items that are kept
-	doc     *datum.Outline // a step opens the node whose elements it looks at
+	budget  memory.Budget  // counts the items that are kept
+	doc     *datum.Outline // a step must open a node before it looks at the node's elements
 	current *datum.JSON
 	vars    *datum.JSON
 	lax     bool
 	// lenient lets structural errors pass: in lax mode, and within **.
 	lenient bool
-	probing bool // only whether there is an item is asked
-	size    int  // of the array whose subscript is evaluated, -1 outside
+	probing bool // the caller only wants to know whether there is an item
+	size    int  // the size of the array whose subscript is being evaluated, or -1
 	depth   int  // the total depth of all ** steps that are in progress
 	regexes map[*datum.PathNode]*regex.Pattern
 }
@@ -35,7 +35,7 @@ var errEnough = errors.New("enough")
 // depth and the document's.
 const maxDescent = 20_000
 
-// pathItemSize is what a kept item counts for.
+// pathItemSize is how many bytes each kept item counts for in the budget.
 const pathItemSize = 32
 
 type emit = func(*datum.JSON) error
@@ -50,7 +50,8 @@ func (p *pathRun) next(n *datum.PathNode, v *datum.JSON, out emit) error {
 	return p.item(n.Next, v, p.lax, out)
 }
 
-// item evaluates a step over v. unwrap says that an array stands for its elements.
+// item evaluates one step of the path over v. If unwrap is true and v is an array, the step applies to each element
+// instead.
 func (p *pathRun) item(n *datum.PathNode, v *datum.JSON, unwrap bool, out emit) error {
 	if err := p.call.Tick(); err != nil {
 		return err
@@ -135,7 +136,7 @@ func (p *pathRun) each(n *datum.PathNode, list []*datum.JSON, out emit) error {
 	return nil
 }
 
-// unwrapped evaluates the step itself over every element.
+// unwrapped evaluates the step n over each element of the array v.
 func (p *pathRun) unwrapped(n *datum.PathNode, v *datum.JSON, out emit) error {
 	for _, e := range v.Elems {
 		if err := p.item(n, e, false, out); err != nil {
@@ -214,7 +215,8 @@ func (p *pathRun) index(n *datum.PathNode, v *datum.JSON) (int, error) {
 	return int(i), nil
 }
 
-// any is **: the value itself and all below it, between two levels.
+// The method any implements the accessor **. It yields v and all values nested in v, as far as their depth lies
+// between the step's two levels.
 func (p *pathRun) any(n *datum.PathNode, v *datum.JSON, out emit) error {
 	lenient := p.lenient
 	defer func() { p.lenient = lenient }()
@@ -259,7 +261,7 @@ func (p *pathRun) list(n *datum.PathNode, v *datum.JSON, unwrap bool) ([]*datum.
 		}
 		p.doc.Open(j)
 		found = append(found, j.Elems...)
-		if len(found) == len(j.Elems) { // the first array takes less than the document
+		if len(found) == len(j.Elems) { // the first array needs no count, since it is smaller than the document
 			return p.budget.AddBytes(pathItemSize)
 		}
 		return p.budget.AddBytes(pathItemSize + int64(len(j.Elems))*8)

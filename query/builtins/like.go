@@ -39,8 +39,8 @@ func isLiteral(p string) bool {
 	return true
 }
 
-// matchLike matches with % and _ and the escape \. It goes back to the last % only, so the
-// time is at most the product of the lengths.
+// matchLike matches s against a pattern with the wildcards % and _, and the escape character \. It backtracks only to
+// the last %, so its time is at most the product of the two lengths.
 func matchLike(stmt *Statement, s, p string, bytes bool) (bool, error) {
 	star, retry := -1, 0 // the positions in the pattern and in the text after the last %
 	i, j := 0, 0
@@ -82,7 +82,7 @@ func matchLike(stmt *Statement, s, p string, bytes bool) (bool, error) {
 		}
 		retry += charLen(s[retry:], bytes)
 		if star < len(p) && isLiteral(p[star:star+1]) {
-			next := strings.IndexByte(s[retry:], p[star]) // nothing before can match
+			next := strings.IndexByte(s[retry:], p[star]) // no earlier position can match
 			if next < 0 {
 				return false, nil
 			}

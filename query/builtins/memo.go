@@ -16,7 +16,7 @@ type Memo struct {
 	long  weak.Pointer[compilation]
 }
 
-// shortText is the length up to which a memo keeps a text for good.
+// shortText is the greatest length of a text whose compiled value survives garbage collections.
 const shortText = 256
 
 type compilation struct {
@@ -25,7 +25,8 @@ type compilation struct {
 }
 
 // memoized returns the result of compile, and calls compile only if the text or the flags differ from the previous
-// call. It copies both first, because an argument points into its row's memory, which the next row overwrites.
+// call. It first copies the text and the flags, because an argument points into its row's memory, which the next row
+// overwrites.
 func memoized[T any](m *Memo, text, flags string, compile func(text, flags string) (T, error)) (T, error) {
 	last := m.short
 	if last == nil {

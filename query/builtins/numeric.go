@@ -89,7 +89,7 @@ func numericAbs(d *apd.Decimal) *apd.Decimal {
 	return d
 }
 
-// numericFloor rounds towards -Infinity; ceil is its mirror.
+// numericFloor rounds towards -Infinity.
 func numericFloor(d *apd.Decimal) *apd.Decimal {
 	t := datum.TruncNumeric(d, 0)
 	if d.Negative && datum.CompareNumeric(t, d) != 0 {
@@ -122,7 +122,7 @@ func scaleOf(scale func(*apd.Decimal) int) Fn1 {
 	}
 }
 
-// multiply checks the product, because each one can double the number of digits.
+// multiply returns the product, and checks its size, because each multiplication can double the number of digits.
 func multiply(a, b *apd.Decimal) (*apd.Decimal, error) {
 	product := datum.MulNumeric(a, b)
 	return product, datum.CheckNumeric(product)

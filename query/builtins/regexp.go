@@ -18,7 +18,7 @@ func compilePattern(c *Call, source, flags string) (*regex.Pattern, error) {
 	})
 }
 
-// mostMatches is how many matches the flags ask for; -1 is all.
+// mostMatches returns how many matches the flags ask for, or -1 for all matches.
 func mostMatches(p *regex.Pattern) int {
 	if p.Global() {
 		return -1
@@ -111,7 +111,8 @@ func regexpReplace(c *Call, v []Value) (Value, error) {
 	return replaceMatches(c, p, v[0].Str(), v[2].Str(), 0, mostMatches(p))
 }
 
-// replaceMatches replaces the nth match, searching from byte from. If nth is -1, it replaces all matches.
+// replaceMatches replaces the nth match. The parameter from is the byte offset at which the search starts. If nth is
+// -1, it replaces all matches.
 func replaceMatches(c *Call, p *regex.Pattern, s, with string, from, nth int) (Value, error) {
 	b := datum.TextBuilder{Codec: c.Codec}
 	last, seen := 0, 0
@@ -273,8 +274,8 @@ func similarToEscape(_ *Call, v []Value) (Value, error) {
 	return datum.String(b.String()), nil
 }
 
-// closesBracket reports whether a ] that follows members ends the bracket expression. It does not if it is the first
-// member itself, or if it ends a class such as [:alpha:].
+// closesBracket reports whether a ] ends a bracket expression, given the members that precede it. The ] does not end
+// the expression if it is itself the first member, or if it ends a class such as [:alpha:].
 func closesBracket(members string) bool {
 	name, colon := strings.CutSuffix(members, ":")
 	endsClass := colon && strings.HasSuffix(strings.TrimRightFunc(name, unicode.IsLetter), "[:")

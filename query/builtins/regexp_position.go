@@ -16,7 +16,8 @@ func badParameter(name string, n int64) error {
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "invalid value for parameter \"%s\": %d", name, n)
 }
 
-// optional returns an integer argument, which must be at least least.
+// optional returns an optional integer argument, or the value absent if the call omits the argument. The parameter
+// least is the lowest valid value.
 func optional(v []Value, at int, name string, absent, least int64) (int64, error) {
 	if at >= len(v) {
 		return absent, nil

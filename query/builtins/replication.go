@@ -126,7 +126,7 @@ func replicationFunctions() map[string]any {
 	}
 }
 
-// oneRow makes a function that returns a record usable in FROM.
+// oneRow wraps a function that returns a record, so that the function can be used in FROM.
 func oneRow(f FnN) SetFunc {
 	return func(c *Call, v []Value) (SetRows, error) {
 		record, err := f(c, v)

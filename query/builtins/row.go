@@ -15,7 +15,8 @@ func countNulls(null bool) FnN {
 	}
 }
 
-// overlaps is (a, b) OVERLAPS (c, d) of moments: b and d may be intervals, which add.
+// overlaps implements (a, b) OVERLAPS (c, d) for times and timestamps. b and d may be intervals, which are then added
+// to a and c.
 func overlaps(c *Call, v []Value) (Value, error) {
 	var ends [4]Value
 	for i := range v {
@@ -66,7 +67,7 @@ func overlap(ends [4]Value) Value {
 	return datum.Bool(false)
 }
 
-// period sorts two ends, a null last; ok is false if both are null.
+// period sorts the two ends of a period, with a null coming last. ok is false if both ends are null.
 func period(a, b Value) (out [2]Value, ok bool) {
 	switch {
 	case a.IsNull() && b.IsNull():

@@ -16,14 +16,14 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// serverVersion is the PostgreSQL whose behaviour is followed.
+// serverVersion is the version of PostgreSQL whose behaviour WALLE follows.
 const serverVersion = "15.0"
 
 func versionText(*Call) (Value, error) {
 	return datum.String("PostgreSQL " + serverVersion + " (WALLE), a replicated write-ahead log"), nil
 }
 
-// ofSession makes a function of the session; without one it is refused.
+// ofSession makes a SQL function that reads the session. The function fails if there is no session.
 func ofSession(f func(pgcatalog.Session) Value) Fn0 {
 	return func(c *Call) (Value, error) {
 		if c.Catalog.Session == nil {
@@ -92,7 +92,7 @@ func setConfig(c *Call, name, value, local Value) (Value, error) {
 	if c.Catalog.Session == nil {
 		return Value{}, pgerror.Unsupported("set_config here")
 	}
-	name, value = name.Clone(), value.Clone() // the session keeps them
+	name, value = name.Clone(), value.Clone() // copy the arguments, since the session keeps them
 	var given *string
 	if !value.IsNull() {
 		given = new(value.Str())
@@ -105,7 +105,7 @@ func setConfig(c *Call, name, value, local Value) (Value, error) {
 	return datum.String(text), nil
 }
 
-// randomUUID is gen_random_uuid: of version 4.
+// randomUUID implements gen_random_uuid, which returns a UUID of version 4.
 func randomUUID(*Call) (Value, error) {
 	id := uuid.NewV4()
 	return datum.String(string(id[:])), nil
@@ -152,7 +152,7 @@ func cancelBackend(c *Call, pid Value) (Value, error) {
 	return datum.Bool(done), err
 }
 
-// terminateBackend is pg_terminate_backend. It does not wait for the end.
+// terminateBackend implements pg_terminate_backend. It does not wait until the other session has ended.
 func terminateBackend(c *Call, v []Value) (Value, error) {
 	s, ok := c.Catalog.Session.(pgcatalog.SessionObjects)
 	if !ok {
@@ -168,7 +168,7 @@ func resetStatements(c *Call, given []Value) (Value, error) {
 	if !ok {
 		return datum.String(""), nil
 	}
-	var args [3]int64 // those that are left out are 0
+	var args [3]int64 // an omitted argument is 0
 	for i, v := range given {
 		args[i] = v.Int()
 	}

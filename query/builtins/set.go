@@ -61,7 +61,7 @@ func seriesOfNumerics(_ *Call, v []Value) (SetRows, error) {
 	}, nil
 }
 
-// seriesOfTimes is generate_series over timestamps; add steps by the interval.
+// seriesOfTimes implements generate_series over timestamps. The function add advances a timestamp by the interval.
 func seriesOfTimes(add adder) SetFunc {
 	return func(c *Call, v []Value) (SetRows, error) {
 		at, end, step := v[0].Micros(), v[1].Micros(), v[2].Interval()
@@ -141,7 +141,7 @@ func setFunctions() map[string]SetFunc {
 		"pg_available_extensions": availableExtensions("name", "default_version", "comment"), "aclexplode": aclExplode,
 		"pg_available_extension_versions": availableExtensions("name", "version", "superuser", "trusted", "relocatable",
 			"schema", "requires", "comment"),
-		// Directories that monitors look into, which a node does not have.
+		// Monitoring tools list these directories. A node does not have them, so the functions return no rows.
 		"pg_ls_tmpdir_noargs": emptySet, "pg_ls_tmpdir_1arg": emptySet, "pg_ls_waldir": emptySet, "pg_ls_logdir": emptySet,
 		"pg_ls_archive_statusdir": emptySet, "pg_ls_replslotdir": emptySet,
 		"pg_ls_logicalsnapdir": emptySet, "pg_ls_logicalmapdir": emptySet,

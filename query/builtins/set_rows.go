@@ -27,7 +27,7 @@ func listRows(list []Value) SetRows {
 	}
 }
 
-// tableRows are rows that are all in memory.
+// tableRows returns the rows of a list that is in memory.
 func tableRows(list [][]Value) SetRows {
 	return func() ([]Value, bool, error) {
 		if len(list) == 0 {

@@ -65,7 +65,8 @@ func (s *Statement) Interrupted() error {
 // Room decides whether the statement may build a large value.
 func (s *Statement) Room() memory.Room { return memory.Room{Node: s.Memory, Account: s.Ledger.Account} }
 
-// NewBudget counts what an operator keeps, up to work_mem. what names it in the message.
+// NewBudget returns a budget that counts what an operator keeps, up to work_mem. The parameter what names the operator
+// in error messages.
 func (s *Statement) NewBudget(what string) memory.Budget {
 	return memory.Budget{Node: s.Memory, Ledger: &s.Ledger, WorkMem: s.WorkMem, What: what}
 }

@@ -33,8 +33,8 @@ func textCat(_ *Call, a, b Value) (Value, error) {
 	return datum.String(a.Str() + b.Str()), nil
 }
 
-// textFrom returns the characters of s from position start on. Positions count from 1, and a lower start returns all
-// of s.
+// textFrom returns the characters of s from position start on. Positions count from 1. If start is less than 1,
+// textFrom returns all of s.
 func textFrom(s string, start int64) string { return s[datum.ByteOffset(s, int(max(start-1, 0))):] }
 
 func textSubstr(_ *Call, s, start, n Value) (Value, error) {
@@ -75,7 +75,7 @@ func textOverlay(_ *Call, v []Value) (Value, error) {
 	return datum.String(s[:datum.ByteOffset(s, min(int(start-1), len(s)))] + with + textFrom(s, end)), nil
 }
 
-// textPos is the position in characters, 0 if it is not there.
+// textPos returns the position of sub in s, in characters, or 0 if s does not contain sub.
 func textPos(_ *Call, s, sub Value) (Value, error) {
 	i := strings.Index(s.Str(), sub.Str())
 	if i < 0 {
@@ -179,7 +179,8 @@ func chr(_ *Call, v Value) (Value, error) {
 	return datum.String(string(rune(v.Int()))), nil
 }
 
-// leftText and rightText return n characters, or for a negative n all but -n characters.
+// leftText and rightText return the first or the last n characters. For a negative n, they return all characters
+// except -n at the other end.
 func leftText(_ *Call, s, n Value) (Value, error) {
 	count := n.Int()
 	if count < 0 {
@@ -287,7 +288,8 @@ func ofOther(c *Call, a, b Value) (Value, error) {
 	return textCat(c, castToText(c, c.Types[0], a), castToText(c, c.Types[1], b))
 }
 
-// castToText is ::text, which for bool, char(n) and inet is not the plain output.
+// castToText implements the cast ::text. For bool, char(n) and inet, its result differs from that of the type's output
+// function.
 func castToText(c *Call, t OID, v Value) Value {
 	switch t {
 	case datum.BoolOID:
@@ -300,12 +302,13 @@ func castToText(c *Call, t OID, v Value) Value {
 	return datum.String(c.Codec.Text(t, v))
 }
 
-// charText is a "char" as text; 0 is none.
+// charText converts a "char" to a text. The zero byte becomes the empty text.
 func charText(c *Call, v Value) (Value, error) {
 	return datum.String(strings.Trim(c.Codec.Text(datum.CharOID, v), "\x00")), nil
 }
 
-// fitText makes the cast to char(n) or varchar(n): of a text, a modifier, and whether the cast is explicit.
+// fitText implements the cast to char(n) or varchar(n). The cast's arguments are a text, a type modifier, and a flag
+// that says whether the cast is explicit.
 func fitText(t OID) FnN {
 	return func(c *Call, v []Value) (Value, error) {
 		if n := v[1].Int(); n >= 4 {

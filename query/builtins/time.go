@@ -37,7 +37,7 @@ func addLocal(_ *Call, us int64, iv datum.Interval) (int64, error) {
 
 type adder = func(c *Call, us int64, iv datum.Interval) (int64, error)
 
-// plusInterval makes timestamp + interval, or minus if negate.
+// plusInterval implements timestamp + interval, or timestamp - interval if negate is true.
 func plusInterval(add adder, negate bool) Fn2 {
 	return func(c *Call, t, iv Value) (Value, error) {
 		step := iv.Interval()
@@ -54,7 +54,7 @@ func plusInterval(add adder, negate bool) Fn2 {
 
 func swapped(f Fn2) Fn2 { return func(c *Call, a, b Value) (Value, error) { return f(c, b, a) } }
 
-// dateUp converts a date to a timestamp, checking the smaller range.
+// dateUp converts a date to a timestamp. That can fail, because timestamps have a smaller range than dates.
 func dateUp(v Value) (int64, error) {
 	us := datum.DateToTimestamp(v.Int())
 	if isFiniteDate(v) && !datum.ValidTimestamp(us) {

@@ -20,7 +20,8 @@ func finite(f func(float64) float64) Fn1 { return within(f, -math.MaxFloat64, ma
 // exact at multiples of 30 degrees.
 
 var (
-	// perDegree is a variable, because Go would multiply constants with more precision than it does the arguments.
+	// perDegree is a variable, because Go multiplies constants with more precision than values at run time, and both
+	// must be rounded alike.
 	perDegree = math.Pi / 180
 
 	sine30  = math.Sin(30 * perDegree)
@@ -50,7 +51,8 @@ func cosineQ1(x float64) float64 {
 	return sineSmall(90 - x)
 }
 
-// quadrant folds an angle into 0 to 90 degrees. sine and cosine are the signs of each.
+// quadrant maps an angle to the range from 0 to 90 degrees. It also returns the signs of the original angle's sine and
+// cosine.
 func quadrant(x float64) (angle, sine, cosine float64) {
 	x, sine, cosine = math.Mod(x, 360), 1, 1
 	if x < 0 {
@@ -80,7 +82,7 @@ func tangentDegrees(x float64) float64 {
 	return sine * cosine * (sineQ1(x) / cosineQ1(x) / tan45)
 }
 
-// tangent is like math.Tan, but treats the smallest angles separately, which math.Tan returns unchanged.
+// tangent is like math.Tan, but more precise for very small angles, for which math.Tan just returns the angle.
 func tangent(x float64) float64 {
 	if math.Abs(x) <= 1e-7 {
 		return x + x*x*x/3

@@ -11,7 +11,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// These functions tell whether a text can be read, where a cast would fail the statement.
+// These functions tell whether a text is valid input for a type. A cast of an invalid text would fail the statement
+// instead.
 
 func validityFunctions() map[string]any {
 	return map[string]any{

@@ -24,9 +24,9 @@ func currentLSN(c *Call) (Value, error) {
 	return datum.Int(int64(c.lsn.Shown)), nil
 }
 
-// position returns the value of a pg_lsn. It replaces this statement's own result of pg_current_wal_lsn(), which
-// cannot be outdated, with the exact end position. A slot that has caught up thus has a lag of 0, and a slot can be
-// read up to the present.
+// position returns the number that a pg_lsn stands for. If the pg_lsn is this statement's own result of
+// pg_current_wal_lsn(), it cannot be outdated, so position returns the exact end position instead. A slot that has
+// caught up thus has a lag of 0, and a slot can be read up to the present.
 func (s *Statement) position(lsn Value) uint64 {
 	if s.lsn != nil && s.lsn.Shown == uint64(lsn.Int()) {
 		return s.lsn.End

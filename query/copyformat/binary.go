@@ -5,14 +5,14 @@ import (
 	"encoding/binary"
 )
 
-// signature begins a COPY in binary format. Then come flags and the length of
-// an extension, four bytes each, and the extension.
+// signature begins a COPY in binary format. It is followed by four bytes of flags, four bytes with the length of a
+// header extension, and the extension itself.
 const signature = "PGCOPY\n\xff\r\n\x00"
 
 const (
 	// BinaryHeader comes before the rows of the binary format: no flags, no extension.
 	BinaryHeader = signature + "\x00\x00\x00\x00\x00\x00\x00\x00"
-	// BinaryTrailer comes after them.
+	// BinaryTrailer comes after the rows of the binary format.
 	BinaryTrailer = "\xff\xff"
 )
 

@@ -18,7 +18,7 @@ type Decoder struct {
 	from   *datum.Encoding // nil: UTF-8
 	begun  bool            // the start of the input has been checked for a byte order mark
 	cut    []byte          // the beginning of a character whose end has not arrived
-	joined []byte          // cut, followed by the next input
+	joined []byte          // the bytes of the field cut, followed by the next input
 	text   []byte          // what was converted last
 }
 

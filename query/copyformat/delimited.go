@@ -196,7 +196,7 @@ func unescape(s []byte) (c byte, n int) {
 	return s[0], 1
 }
 
-// digits reads up to most digits.
+// digits reads a number in the given base. The parameter most limits the number of its digits.
 func digits(s []byte, base, most int) (c byte, n int) {
 	value := 0
 	for n < most && n < len(s) {

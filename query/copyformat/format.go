@@ -32,7 +32,7 @@ func (f Format) Undelimited() string {
 	return ""
 }
 
-// Options are those of COPY … WITH that say how rows are written.
+// Options holds the options of COPY … WITH that describe how rows are represented.
 type Options struct {
 	Format        Format
 	Encoding      *datum.Encoding // nil: the client's

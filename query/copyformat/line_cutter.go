@@ -26,10 +26,9 @@ type lineCutter struct {
 	quoted, escaped bool
 }
 
-// next takes the next line from buf. It returns the line without its ending, nil
-// if there is none, and how many bytes were taken: 0 if the line has not arrived
-// as a whole. With last set nothing follows buf. After the last line it returns
-// io.EOF.
+// next takes the next line from buf. It returns the line without its ending, or nil if there is no line. It also
+// returns how many bytes it has consumed, which is 0 if the line is still incomplete. The parameter last says that no
+// input follows buf. After the last line, next returns io.EOF.
 func (l *lineCutter) next(buf []byte, last bool) (line []byte, n int, err error) {
 	if l.ended {
 		return nil, 0, io.EOF
@@ -150,7 +149,7 @@ func (l *lineCutter) skipCSV(buf []byte, i int, last bool) int {
 	return i
 }
 
-// end returns the length of the ending that rest begins with.
+// end returns the length of the line ending at the start of the slice rest.
 func (l *lineCutter) end(rest []byte) (int, error) {
 	found := "\n"
 	if rest[0] == '\r' {

@@ -16,8 +16,8 @@ var ErrLongRow = &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "
 type Reader interface {
 	// Row reads the next row from buf. It returns the fields, with nil for null, and the number of bytes consumed,
 	// which is 0 if the row is incomplete. A row may have fewer fields than there are columns. A header and the
-	// end-of-data marker consume bytes but return no fields. last says that no input follows buf. After io.EOF, the
-	// rest of the input is not data.
+	// end-of-data marker consume bytes but return no fields. The parameter last says that no input follows buf. After
+	// io.EOF, the rest of the input is not data.
 	Row(buf []byte, last bool) (fields [][]byte, n int, err error)
 	// FreeBuffers frees the buffers of earlier rows, and drops all references to their input.
 	FreeBuffers()

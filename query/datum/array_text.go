@@ -123,7 +123,7 @@ type arrayParser struct {
 	typmod int32
 	text   string
 	rest   string
-	lens   []int32 // of each dimension, -1 until the first one is closed
+	lens   []int32 // the length of each dimension; -1 until its first closing brace
 	elems  []Value
 	size   meter
 }
@@ -292,7 +292,7 @@ func (p *arrayParser) element(depth int) error {
 func (p *arrayParser) scanElement() (text string, quoted, ok bool) {
 	var b strings.Builder
 	escaped := false
-	inQuotes, keep := false, 0 // keep is the length below which trailing space must not be trimmed
+	inQuotes, keep := false, 0 // trailing spaces are trimmed only beyond the first keep bytes
 	for i := 0; i < len(p.rest); i++ {
 		c := p.rest[i]
 		switch {

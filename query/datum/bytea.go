@@ -38,7 +38,7 @@ func appendHex(buf []byte, s string) []byte {
 	return buf
 }
 
-// hexOf makes eight digits of four bytes, the lowest first.
+// hexOf converts four bytes to eight hexadecimal digits, beginning with the lowest byte.
 func hexOf(bytes uint32) uint64 {
 	x := uint64(bytes)
 	x = (x | x<<16) & 0x0000ffff0000ffff

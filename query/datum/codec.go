@@ -94,7 +94,7 @@ func (c *Codec) usualArgument(typ OID, data []byte) (v Value, ok bool) {
 	return Null, false
 }
 
-// smallDocument reads a short jsonb without building its tree, since most go straight into a row.
+// smallDocument reads a short jsonb without building its tree, since most such values are only stored in a row.
 func (c *Codec) smallDocument(data []byte) (v Value, ok bool) {
 	if len(data) > 4<<10 {
 		return Null, false
@@ -104,7 +104,7 @@ func (c *Codec) smallDocument(data []byte) (v Value, ok bool) {
 	}
 	p := c.reprinter
 	printed, ok := p.reprint(Bytes(data).Str())
-	p.rest = "" // clear this and the members, which point into the client's message
+	p.rest = "" // clear the remaining input and the members, which point into the client's message
 	clear(p.members[:cap(p.members)])
 	if !ok {
 		return Null, false

@@ -96,7 +96,7 @@ func (in *ColumnInput) usualBinary(data []byte) (v Value, ok bool) {
 	return Null, false
 }
 
-// shortInt parses an optional minus sign and at most digits digits.
+// shortInt parses an integer with an optional minus sign. The parameter digits limits the number of its digits.
 func shortInt(s string, digits int) (v Value, ok bool) {
 	n, sign := int64(0), int64(1)
 	if s != "" && s[0] == '-' {

@@ -195,8 +195,8 @@ func compareJSON(a, b *JSON) int {
 	return 0
 }
 
-// AppendKey appends to buf bytes that are equal exactly for values that are equal under
-// Compare: the key of hash tables. Nulls have a key of their own.
+// AppendKey appends the hash table key of v to buf. Two values have the same key exactly if they are equal under
+// Compare. Nulls have a key of their own.
 func AppendKey(buf []byte, typ OID, v Value) []byte {
 	switch v.kind {
 	case KindNull:

@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// said is the set of fields, such as the year or the zone, that the text of a date or time has supplied so far. No
-// field may be supplied twice.
+// The type said is the set of fields, such as the year or the zone, that the text of a date or time has supplied so
+// far. No field may be supplied twice.
 type said uint16
 
 const (
@@ -289,7 +289,8 @@ func (r *datetimeReader) number(text string, named bool, have said) (said, error
 	return found, nil
 }
 
-// runTogether reads yymmdd and yyyymmdd, hhmm and hhmmss, the last with a fraction.
+// runTogether reads fields that have no separators: yymmdd, yyyymmdd, hhmm or hhmmss. The form hhmmss may have a
+// fraction.
 func (r *datetimeReader) runTogether(text string, have said) (said, error) {
 	digits, fraction, hasFraction := strings.Cut(text, ".")
 	n := len(digits)
@@ -312,7 +313,7 @@ func (r *datetimeReader) runTogether(text string, have said) (said, error) {
 	return saidClock, r.setFraction(fraction)
 }
 
-// pair is the number of two digits.
+// pair converts two digits to a number.
 func pair(digits string) int { return int(digits[0]-'0')*10 + int(digits[1]-'0') }
 
 // setClock reads hh:mm, hh:mm:ss and mm:ss.f.

@@ -33,7 +33,7 @@ func (c *Codec) parseISO(t OID, s string) (v Value, ok bool) {
 	return Micros(us - east.Microseconds()), ok
 }
 
-// IsAbsoluteTime reports whether a text has the form 2024-01-31T09:30:00.5+01:00, which no setting gives another meaning.
+// IsAbsoluteTime reports whether a text has the form 2024-01-31T09:30:00.5+01:00, whose meaning depends on no setting.
 func IsAbsoluteTime(s string) bool {
 	if len(s) < len("2024-01-31") || s[4] != '-' || s[7] != '-' || min(twoDigits(s, 0), twoDigits(s, 2), twoDigits(s, 5), twoDigits(s, 8)) < 0 {
 		return false

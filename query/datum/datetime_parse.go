@@ -37,8 +37,7 @@ func (c *Codec) ParseTimestamp(text string) (int64, error) {
 	return c.parseTimestamp("timestamp", text, time.UTC)
 }
 
-// ParseTimestamptz reads a timestamp with time zone; without a zone in the text it is in
-// the session's.
+// ParseTimestamptz reads a timestamp with time zone. If the text names no zone, the session's zone applies.
 func (c *Codec) ParseTimestamptz(text string) (int64, error) {
 	return c.parseTimestamp("timestamp with time zone", text, nil)
 }

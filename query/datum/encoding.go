@@ -94,7 +94,8 @@ func numbered(list []*Encoding) []*Encoding {
 	return list
 }
 
-// encodingsByName has PostgreSQL's names, and all names by their letters and digits.
+// encodingsByName maps names to encodings. It has PostgreSQL's exact names, and also every name reduced to its letters
+// and digits.
 var encodingsByName = sync.OnceValue(func() map[string]*Encoding {
 	names := make(map[string]*Encoding)
 	for _, e := range encodings {

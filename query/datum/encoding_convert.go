@@ -120,8 +120,8 @@ func (e *Encoding) Readable(text string) string {
 	return string(out)
 }
 
-// withAccent returns the size in bytes of the first character of text, whose first rune has size bytes. It includes a
-// following accent if the encoding has one code for both.
+// withAccent returns the size in bytes of the first character of text. The parameter size is the size of the first
+// rune. The result includes a following accent if the encoding has one code for the rune and the accent together.
 func withAccent(c *pgdata.Conversion, text []byte, size int) int {
 	_, accent := utf8.DecodeRune(text[size:])
 	if _, ok := c.Codes[string(text[:size+accent])]; ok {

@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// reserved says whether a word must be quoted to be an identifier: the keywords of
-// PostgreSQL that are not unreserved.
+// reserved reports whether a word must be quoted to be an identifier. That holds for all keywords of PostgreSQL except
+// those in its category "unreserved".
 func reserved(word string) bool {
 	list := pgdata.Keywords()
 	i, found := slices.BinarySearchFunc(list, word, func(k pgdata.Keyword, word string) int { return strings.Compare(k.Word, word) })

@@ -116,7 +116,7 @@ func (p *intervalParser) words(t string) (Interval, error) {
 	return p.result(negate != ago)
 }
 
-// first records that the given units have been supplied. ok is false if one of them was supplied before.
+// The method first records that the given units have been supplied. ok is false if one of them was supplied before.
 func (p *intervalParser) first(units ...string) (ok bool) {
 	for _, u := range units {
 		if p.seen[u] {
@@ -205,7 +205,7 @@ func intervalUnitName(word string) string {
 
 // add adds number times unit. A fraction of a month becomes days, at 30 a month, and a fraction of a day becomes µs.
 func (p *intervalParser) add(number, unit string) bool {
-	if number == "." { // PostgreSQL's zero
+	if number == "." { // PostgreSQL reads a lone point as zero
 		number = "0"
 	}
 	n, ok := new(big.Rat).SetString(strings.TrimPrefix(number, "+"))

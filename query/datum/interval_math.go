@@ -35,13 +35,13 @@ func NegInterval(a Interval) (Interval, error) {
 	return Interval{Months: -a.Months, Days: -a.Days, Micros: -a.Micros}, nil
 }
 
-// MulInterval multiplies; fractions of months spill into days (30 a month) and those of
-// days into the time.
+// MulInterval multiplies an interval by f. A fraction of a month is carried into the days, at 30 days a month, and a
+// fraction of a day is carried into the time.
 func MulInterval(a Interval, f float64) (Interval, error) {
 	return scaledInterval(float64(a.Months)*f, float64(a.Days)*f, float64(a.Micros)*f)
 }
 
-// DivInterval divides in the same manner.
+// DivInterval divides an interval by f, and carries fractions as MulInterval does.
 func DivInterval(a Interval, f float64) (Interval, error) {
 	if f == 0 {
 		return Interval{}, errDivisionByZero()
@@ -161,7 +161,8 @@ func (w wideInterval) narrow() (Interval, error) {
 	return Interval{Months: int32(w.months), Days: int32(w.days), Micros: w.micros}, nil
 }
 
-// carryDays moves whole days out of the time, carryMonths whole months of 30 days out of the days.
+// carryDays moves whole days from the time into the days. carryMonths moves whole months of 30 days from the days into
+// the months.
 func (w *wideInterval) carryDays() {
 	w.days, w.micros = w.days+w.micros/MicrosPerDay, w.micros%MicrosPerDay
 }
@@ -187,7 +188,7 @@ func (w *wideInterval) alignDays(micros int64) {
 	}
 }
 
-// JustifyHours turns each 24 hours into a day, with one sign for both.
+// JustifyHours turns each 24 hours into a day, and gives the days and the time the same sign.
 func JustifyHours(iv Interval) (Interval, error) {
 	w := widened(iv)
 	w.carryDays()
@@ -195,7 +196,7 @@ func JustifyHours(iv Interval) (Interval, error) {
 	return w.narrow()
 }
 
-// JustifyDays turns each 30 days into a month, with one sign for both.
+// JustifyDays turns each 30 days into a month, and gives the months and the days the same sign.
 func JustifyDays(iv Interval) (Interval, error) {
 	w := widened(iv)
 	w.carryMonths()
@@ -203,7 +204,7 @@ func JustifyDays(iv Interval) (Interval, error) {
 	return w.narrow()
 }
 
-// JustifyInterval is both at once, with one sign for all fields.
+// JustifyInterval combines JustifyHours and JustifyDays, and gives all fields the same sign.
 func JustifyInterval(iv Interval) (Interval, error) {
 	w := widened(iv)
 	w.carryDays()

@@ -1,7 +1,7 @@
 package datum
 
-// Excerpt returns a text that must occur in the printed form of every jsonb that contains j, in the sense of @>. It is
-// the longest scalar of j, together with its key, and may be empty.
+// Excerpt returns a text that must occur in the printed form of every jsonb that contains j, in the sense of @>. The
+// text is the longest scalar of j, together with the scalar's key. It may be empty.
 func (j *JSON) Excerpt() (longest string) {
 	switch j.Kind {
 	case JSONNumber:

@@ -16,11 +16,11 @@ import (
 // maxJSONDepth stands for PostgreSQL's limit on the depth of its stack.
 const maxJSONDepth = 6000
 
-// maxJSONNodes bounds the memory and the time that a tree takes: some 200 bytes a node.
+// maxJSONNodes bounds the memory and the time that building a tree takes. A node takes about 200 bytes.
 const maxJSONNodes = 1 << 21
 
-// ParseJSON reads a JSON text as jsonb does: keys are sorted, of equal keys the last stays,
-// numbers keep their scale.
+// ParseJSON parses a JSON text as a jsonb. Keys are sorted, the last of several equal keys wins, and numbers keep
+// their scale.
 func ParseJSON(s string) (*JSON, error) {
 	return parseJSON(s, nil)
 }
@@ -30,8 +30,8 @@ func parseJSON(s string, room Room) (*JSON, error) {
 	return (&jsonParser{text: s, size: newMeter(len(s), room)}).document()
 }
 
-// ParseRawJSON reads a JSON text as type json keeps it: every node knows its text, and
-// objects their order and duplicates.
+// ParseRawJSON parses a JSON text as a value of type json. Every node keeps its original text, and objects keep the
+// order of their keys, including duplicates.
 func ParseRawJSON(s string) (*JSON, error) {
 	return (&jsonParser{text: s, raw: true, size: newMeter(len(s), nil)}).document()
 }
@@ -235,7 +235,7 @@ func (p *jsonParser) array(depth int) (*JSON, error) {
 	}
 }
 
-// at consumes c if it comes next.
+// The method at consumes the byte c if c comes next.
 func (p *jsonParser) at(c byte) bool {
 	if p.pos < len(p.text) && p.text[p.pos] == c {
 		p.pos++
@@ -286,7 +286,7 @@ func (p *jsonParser) object(depth int) (*JSON, error) {
 	}
 }
 
-// NewJSONObject makes an object of jsonb: sorted keys, the last of equal ones.
+// NewJSONObject makes a jsonb object. It sorts the keys, and keeps only the last of several equal keys.
 func NewJSONObject(keys []string, elems []*JSON) *JSON {
 	order := make([]int, len(keys))
 	for i := range order {

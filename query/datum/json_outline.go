@@ -10,8 +10,8 @@ import (
 // starts out closed: it has its Kind, and its text in Raw, but no elements. Open adds the elements.
 type Outline struct {
 	Root *JSON
-	// left is how many more bytes Open may scan. After that, it builds the whole subtree at once. Each level scans its
-	// text again, which would be slow for a deep document without this limit.
+	// The field left is how many more bytes Open may scan. After that, Open builds a whole subtree at once. Opening
+	// each level scans that level's text again, which would be slow for a deep document without this limit.
 	left int
 
 	nodes   reused[JSON]
@@ -44,7 +44,8 @@ func (r *reused[T]) reset() {
 	r.used = 0
 }
 
-// Begin makes the Root of a jsonb. If that has a tree already, nothing in it is closed.
+// Begin sets o.Root to the root of the jsonb doc. If doc already has a tree, that tree is used, and none of its nodes
+// is closed.
 func (o *Outline) Begin(doc Value) {
 	const passes = 8
 	text, ok := doc.JSONText()
@@ -120,7 +121,8 @@ func (o *Outline) Open(j *JSON) {
 	}
 }
 
-// Completed opens a node of an outline and all below it, which makes it a tree that may be used anywhere.
+// Completed opens a node of an outline and all its descendants. The result is an ordinary tree, which may be used
+// anywhere.
 func (j *JSON) Completed() *JSON {
 	if j.Raw != "" {
 		*j = *parsePrinted(j.Raw)

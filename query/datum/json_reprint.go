@@ -22,7 +22,7 @@ type printedSpan struct {
 	start, end int
 }
 
-// These keep a document within the limits of ParseJSON.
+// These limits keep a document within the limits of ParseJSON.
 const (
 	reprintBytes = 1 << 20
 	reprintDepth = 64
@@ -46,7 +46,7 @@ func (p *jsonReprinter) peek() byte {
 	return 0
 }
 
-// copy moves n bytes to the output. It reports whether there were any.
+// copy moves n bytes from the input to the output, and reports whether n is greater than 0.
 func (p *jsonReprinter) copy(n int) bool {
 	p.out, p.rest = append(p.out, p.rest[:n]...), p.rest[n:]
 	return n > 0
@@ -121,7 +121,8 @@ func (p *jsonReprinter) object(depth int) bool {
 	return p.copyIf('}')
 }
 
-// order sorts the members at the end of the output. Of those with the same key, the last one stays.
+// order sorts the given members, which are at the end of the output. If several members have the same key, only the
+// last one stays.
 func (p *jsonReprinter) order(members []printedSpan) {
 	start := members[0].start
 	p.scratch, p.out = append(p.scratch[:0], p.out[start:]...), p.out[:start]

@@ -102,7 +102,7 @@ func (j *jsonScan) word(at int, word string) int {
 
 func (j *jsonScan) object(at, depth int) int {
 	sought := j.sought
-	j.sought = false // not within its members
+	j.sought = false // nested objects are not searched for the key
 	at = j.space(at + 1)
 	if j.is(at, '}') {
 		return at + 1

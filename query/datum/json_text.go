@@ -16,7 +16,7 @@ type jsonText struct {
 	tree *JSON
 }
 
-// set makes j the document of a text, and returns it as a value.
+// set makes j hold the given text, and returns j as a value.
 func (j *jsonText) set(text string) Value {
 	j.text = text
 	return Value{kind: KindJSON, num: 1, ptr: unsafe.Pointer(j)}
@@ -71,7 +71,8 @@ func appendJSONB(buf []byte, v Value) []byte {
 	return AppendJSON(buf, v.JSON())
 }
 
-// MemberOfText is -> or ->> for a jsonb that is held as text; asText says which. ok is false if the tree is needed.
+// MemberOfText implements ->> if asText is true, and otherwise ->, for a jsonb that is held as text. ok is false if
+// the operation needs the tree.
 func MemberOfText(doc Value, key string, asText bool) (v Value, ok bool) {
 	text, ok := doc.JSONText()
 	if !ok {
@@ -173,7 +174,8 @@ func printedHasElement(text string, want *JSON) (has, ok bool) {
 	return false, true
 }
 
-// printedElements yields the elements of a printed array, or the members of an object with their keys.
+// printedElements yields the elements of a printed array. For a printed object, it yields each member together with
+// its key.
 func printedElements(text string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for at := 1; at < len(text)-1; {

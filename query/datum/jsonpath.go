@@ -59,8 +59,8 @@ func (n *PathNode) predicate() bool {
 	return n.Kind >= PathCompare && n.Next == nil
 }
 
-// maxPathDepth bounds the recursion of all that reads, prints or evaluates a path. Parentheses, operators and steps
-// each take a level.
+// maxPathDepth bounds the recursion of all code that reads, prints or evaluates a path. Each pair of parentheses, each
+// operator and each step takes one level.
 const maxPathDepth = 2000
 
 func pathTooDeep() error {
@@ -306,7 +306,7 @@ func signed(op string, arg *PathNode) *PathNode {
 	return arg
 }
 
-// negation is ! before a predicate in parentheses or exists.
+// negation parses the operator !, which must precede a predicate in parentheses, or the keyword exists.
 func (p *pathParser) negation() (*PathNode, error) {
 	if t := p.peek(); !(t.kind == pathMark && t.text == "(") && !(t.kind == pathWord && strings.EqualFold(t.text, "exists")) {
 		return nil, p.unexpected()

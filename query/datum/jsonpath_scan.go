@@ -102,8 +102,8 @@ func scanPathNumber(s string) (pathToken, string, error) {
 
 func isPathWord(c byte) bool { return isLetter(c) || isDigit(c) || c == '_' || c == '\\' || c >= 0x80 }
 
-// scanPathText reads a name or the inside of a string. It consumes the bytes for which in is true, and resolves
-// escapes.
+// scanPathText reads a name or the inside of a string, and resolves escapes. It consumes bytes for as long as the
+// function in accepts them.
 func scanPathText(s string, in func(byte) bool) (text, rest string, err error) {
 	var b []byte
 	for s != "" && in(s[0]) {
@@ -127,8 +127,8 @@ func scanPathString(s string) (text, rest string, err error) {
 	return text, rest[1:], nil
 }
 
-// appendPathEscape reads what follows a backslash: \u and \x with a code point, a letter of
-// JavaScript's, or any character for itself.
+// appendPathEscape reads what follows a backslash. That is \u or \x with a code point, one of JavaScript's escape
+// letters, or any other character, which stands for itself.
 func appendPathEscape(b []byte, s string) (out []byte, rest string, err error) {
 	if s == "" {
 		return nil, "", pgerror.Newf(pgerrcode.SyntaxError, "unexpected end after backslash at end of jsonpath input")

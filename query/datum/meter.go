@@ -12,10 +12,10 @@ type meter struct {
 	most    int64
 	room    Room // may be nil
 	bytes   int64
-	checked int64 // bytes, when room was last asked
+	checked int64 // the number of bytes at the last check of room
 }
 
-// newMeter returns the meter for an input of a length.
+// newMeter returns the meter for an input of the given length.
 func newMeter(length int, room Room) meter {
 	return meter{most: MaxText + maxGrowth*int64(length), room: room}
 }
@@ -39,8 +39,8 @@ const maxQuotedGrowth = 16
 // quotes within it, so thirty nested rows would have a text of a gigabyte.
 type quoting struct{ excess int64 }
 
-// text returns the text of one field or element. Output functions cannot return an error, so it panics with one: see
-// pgerror.Recover.
+// text returns the text of one field or element. Output functions cannot return an error, so text reports an error by
+// panicking: see pgerror.Recover.
 func (q *quoting) text(c *Codec, t OID, v Value) string {
 	s := c.Text(t, v)
 	if v.kind == KindRecord || v.kind == KindArray {

@@ -107,8 +107,8 @@ func specialNumeric(s string) *apd.Decimal {
 	return nil
 }
 
-// scanNumeric splits a literal into its digits and how many of them follow the point
-// (negative if zeros are to be added).
+// scanNumeric splits a literal into its digits and its scale, which is the number of digits after the point. A
+// negative scale says how many zeros have to be appended.
 func scanNumeric(s string) (digits string, scale int, neg, ok bool) {
 	if s != "" && (s[0] == '-' || s[0] == '+') {
 		neg, s = s[0] == '-', s[1:]
@@ -183,7 +183,8 @@ func RoundNumeric(d *apd.Decimal, scale int) *apd.Decimal { return rescale(d, sc
 // TruncNumeric cuts to scale digits after the point.
 func TruncNumeric(d *apd.Decimal, scale int) *apd.Decimal { return rescale(d, scale, false) }
 
-// rescale also takes a d with a positive exponent, as apd's results may have.
+// rescale rounds or truncates d to the given scale. d may have a positive exponent, as the results of package apd
+// sometimes do.
 func rescale(d *apd.Decimal, scale int, round bool) *apd.Decimal {
 	if d.Form != apd.Finite {
 		return d

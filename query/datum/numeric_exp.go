@@ -20,7 +20,7 @@ const (
 	log10OfE       = 0.434294481903252
 )
 
-// clampDisplay returns the largest of some scales, within the limits of a display scale.
+// clampDisplay returns the largest of the given scales, clamped to the valid range of a display scale.
 func clampDisplay(scales ...int) int { return min(max(slices.Max(scales), 0), maxDisplayScale) }
 
 func toFloat(d *apd.Decimal) float64 {
@@ -90,7 +90,8 @@ func LnNumeric(d *apd.Decimal) (*apd.Decimal, error) {
 }
 
 func lnScaled(d *apd.Decimal, scale int) *apd.Decimal {
-	if power := d.NumDigits() + int64(d.Exponent); power > maxResultScale { // apd has smaller exponents than numeric
+	// The package apd supports a smaller range of exponents than numeric does.
+	if power := d.NumDigits() + int64(d.Exponent); power > maxResultScale {
 		scaled := new(apd.Decimal).Set(d)
 		scaled.Exponent -= int32(power)
 		finer := scale + 2*guardDigits

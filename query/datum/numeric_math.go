@@ -105,7 +105,8 @@ func quotient(a, b *apd.Decimal, scale int, round bool) *apd.Decimal {
 	}
 	num := new(apd.BigInt).Set(&a.Coeff)
 	den := new(apd.BigInt).Set(&b.Coeff)
-	// a/b = (ca/cb) * 10^(sb-sa); wanted: that times 10^scale, as an integer.
+	// Let ca and cb be the coefficients, and sa and sb the scales. Then a/b = (ca/cb) * 10^(sb-sa). The coefficient of
+	// the result is that quotient times 10^scale, as an integer.
 	if shift := Scale(b) - Scale(a) + scale; shift >= 0 {
 		num.Mul(num, pow10(shift))
 	} else {
@@ -120,8 +121,8 @@ func quotient(a, b *apd.Decimal, scale int, round bool) *apd.Decimal {
 	return fixZero(out)
 }
 
-// divScale is PostgreSQL's select_div_scale: at least 16 significant digits, estimated from
-// the leading base-10000 digits of both.
+// divScale is PostgreSQL's select_div_scale. It chooses a scale that gives the quotient at least 16 significant
+// digits, judging by the leading base-10000 digits of both operands.
 func divScale(a, b *apd.Decimal) int {
 	weightA, firstA := leading(a)
 	weightB, firstB := leading(b)
@@ -189,7 +190,8 @@ func CompareNumeric(a, b *apd.Decimal) int {
 	return a.Cmp(b)
 }
 
-// numericWeight is the weight of d in base 10000, as PostgreSQL's functions estimate from.
+// numericWeight returns the weight of d in base 10000. PostgreSQL's functions estimate the scale of their results from
+// that weight.
 func numericWeight(d *apd.Decimal) int {
 	w, _ := leading(d)
 	return w
@@ -209,7 +211,7 @@ func SqrtNumeric(d *apd.Decimal) (*apd.Decimal, error) {
 	return SqrtScaled(d, clampDisplay(minSigDigits-rootWeight, Scale(d)))
 }
 
-// SqrtScaled returns the square root with so many digits after the point.
+// SqrtScaled returns the square root of d, with the given number of digits after the point.
 func SqrtScaled(d *apd.Decimal, scale int) (*apd.Decimal, error) {
 	x := rescale(d, 2*(scale+1), false)
 	root := &apd.Decimal{Exponent: int32(-(scale + 1))}

@@ -11,7 +11,7 @@ import (
 // Most numerics have few digits. The functions of this file are fast paths that handle such small numerics in 64 bits.
 // They return false for all others.
 
-// smallDigits is how many digits a small numeric may have, also after the point.
+// smallDigits is how many digits a small numeric may have. It also limits the digits after the point.
 const smallDigits = 18
 
 var smallPowers = func() (p [smallDigits + 2]uint64) {
@@ -58,7 +58,7 @@ func CompareSmall(a, b *apd.Decimal) (order int, ok bool) {
 	return cmp.Compare(x, y), okX && okY
 }
 
-// addSmall returns a+b, or with subtract a-b.
+// addSmall returns a+b, or a-b if subtract is true.
 func addSmall(a, b *apd.Decimal, subtract bool) (sum *apd.Decimal, ok bool) {
 	scale := max(Scale(a), Scale(b))
 	x, okX := scaledSmall(a, scale)
@@ -108,7 +108,7 @@ func quotientSmall(a, b *apd.Decimal, scale int, round bool) (_ *apd.Decimal, ok
 	return out, carry == 0
 }
 
-// setSmallNumeric reads digits with an optional minus and point into d.
+// setSmallNumeric parses s into d. s consists of digits, with an optional minus sign and an optional point.
 func setSmallNumeric(d *apd.Decimal, s string) bool {
 	n, digits, point := uint64(0), 0, len(s)-1
 	for i := range len(s) {
@@ -167,7 +167,7 @@ func smallBaseDigits(buf *[5]uint16, d *apd.Decimal) (digits []uint16, weight in
 	return buf[start:end], len(buf) - start - fractional - 1, true
 }
 
-// parseSmallNumericBinary is parseNumericBinary into d, which is zero.
+// parseSmallNumericBinary is like parseNumericBinary, but stores the result in d, which must be zero before the call.
 func parseSmallNumericBinary(d *apd.Decimal, data []byte) bool {
 	if len(data) < 8 {
 		return false
@@ -200,7 +200,7 @@ func parseSmallNumericBinary(d *apd.Decimal, data []byte) bool {
 type NumericSum struct {
 	small int64        // the sum of the small values whose scale equals the field scale
 	scale int          // of the first value
-	rest  *apd.Decimal // the sum of all others; nil before the first value
+	rest  *apd.Decimal // the sum of all other values; nil before the first value
 }
 
 // Add adds d to the sum.

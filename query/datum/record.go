@@ -2,7 +2,8 @@ package datum
 
 import "strconv"
 
-// FieldNames are those of a record with n fields: f1, f2 … if it has none.
+// FieldNames returns the names of a record's n fields. If the record has no names, the fields are called f1, f2 and so
+// on.
 func FieldNames(names []string, n int) []string {
 	if names != nil {
 		return names

@@ -4,7 +4,8 @@ import "strings"
 
 // Room is the memory that a node has for values. Package memory implements it.
 type Room interface {
-	// Check returns an error if a value that grows in small steps must not go on beyond so many bytes.
+	// Check is for a value that grows in small steps, and has reached the given size. It returns an error if the value
+	// must not grow further.
 	Check(bytes int64) error
 	// Reserve sets memory aside for a value that is about to be allocated, until Release is called with the same size.
 	Reserve(bytes int64) error
@@ -18,7 +19,8 @@ const (
 	reserveStep = 256 << 10
 )
 
-// Build calls build, which allocates about so many bytes, if the node has memory for them.
+// Build calls the function build if the node has memory for it. The parameter bytes estimates how much that function
+// allocates.
 func (c *Codec) Build(bytes int64, build func() (Value, error)) (Value, error) {
 	if bytes < SmallValue || c == nil || c.Room == nil {
 		return build()
@@ -71,7 +73,7 @@ func (b *TextBuilder) Repeat(s string, count int) {
 	}
 }
 
-// Grow makes room for n more bytes, and reports whether there is.
+// Grow makes room for n more bytes, and reports whether it has succeeded.
 func (b *TextBuilder) Grow(n int) bool {
 	if b.err == nil {
 		b.err = CheckLength(b.text.Len() + n)

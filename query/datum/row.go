@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/apd/v3"
 )
 
-// AppendRow appends a row as ReadRow reads it. The form is for temporary files: only the process
-// that has written it reads it again.
+// AppendRow appends a row in the form that ReadRow reads. The form is meant for temporary files, which only the
+// process that has written them reads.
 func AppendRow(buf []byte, row []Value) []byte {
 	buf = binary.AppendUvarint(buf, uint64(len(row)))
 	for _, v := range row {
@@ -96,7 +96,8 @@ func appendTree(buf []byte, j *JSON) []byte {
 	return buf
 }
 
-// ReadRow reads a row that AppendRow has written, into row if that is long enough. Texts stay in buf.
+// ReadRow reads a row that AppendRow has written. It reuses the slice row if that is long enough. The texts in the
+// result point into buf.
 func ReadRow(buf []byte, row []Value) []Value {
 	r := rowReader{buf}
 	return r.row(row)

@@ -1,7 +1,7 @@
 package datum
 
-// Size is how many bytes PostgreSQL would take for a value in memory, a header of 4 bytes included where the
-// length varies. ok is false for records.
+// Size returns how many bytes PostgreSQL would use for a value in memory. For a type of variable length, that includes
+// a header of 4 bytes. ok is false for records.
 func Size(typ OID, v Value) (n int, ok bool) {
 	t := TypeInfo(typ)
 	switch {
@@ -72,7 +72,7 @@ func jsonSize(j *JSON) int {
 }
 
 // jsonContainerSize computes the size of an array or object, which has 4 bytes for each key and element before their
-// contents. at is the container's offset, which matters because numbers and containers are aligned.
+// contents. The parameter at is the container's offset, which matters because numbers and containers are aligned.
 func jsonContainerSize(j *JSON, at int) int {
 	n := align(at, 4) + 4 + 4*len(j.Keys) + 4*len(j.Elems)
 	for _, k := range j.Keys {

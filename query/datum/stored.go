@@ -29,7 +29,7 @@ func Storable(t OID) bool {
 	return fixedSize(t) > 0
 }
 
-// utf8Codec is for binary forms only, which depend on no setting but the encoding.
+// utf8Codec may be used only for binary forms, which depend on no setting except the encoding.
 var utf8Codec Codec
 
 // AppendStored appends the stored form of v, which is not null. It refuses a value that could not be read back.
@@ -119,7 +119,8 @@ func safeDocument(t OID, v Value) bool {
 	return true
 }
 
-// mayExceedLimits reports whether ParseJSON might refuse the text of a document, which functions may have built.
+// mayExceedLimits reports whether ParseJSON might refuse the text of a document. A document that functions have built
+// may exceed the parser's limits.
 func (j *JSON) mayExceedLimits() bool {
 	left := maxJSONDepth
 	return j.without(&left)
@@ -133,7 +134,7 @@ type StoredReader struct {
 	documents block[jsonText]
 }
 
-// block hands out zero values, many for one allocation.
+// block hands out zero values, and allocates many of them at once.
 type block[T any] []T
 
 func (b *block[T]) next() *T {
@@ -183,7 +184,8 @@ func (r *StoredReader) Read(t OID, data []byte) (Value, error) {
 	return Null, badBinary(TypeName(t))
 }
 
-// ReadColumn reads each field into a column of its row. A nil field is null. The commonest types need no call of Read.
+// ReadColumn decodes each of the fields into the given column of the corresponding row. A nil field is null. The most
+// common types are decoded inline, without a call of Read.
 func (r *StoredReader) ReadColumn(t OID, fields [][]byte, rows [][]Value, column int) (err error) {
 	be := binary.BigEndian
 	for i, data := range fields {

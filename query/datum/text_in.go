@@ -173,7 +173,7 @@ func TruncateName(s string) string { return CutName(s, NameLen) }
 // CutName cuts an identifier to n bytes at most, at a character's end.
 func CutName(s string, n int) string { return pgname.Cut(s, n) }
 
-// ParseChar reads a "char": a byte, or \\ and its three octal digits.
+// ParseChar reads a "char", which is either one byte, or a backslash followed by three octal digits.
 func ParseChar(s string) Value {
 	if len(s) == 4 && s[0] == '\\' {
 		if n, err := strconv.ParseUint(s[1:], 8, 8); err == nil {
@@ -303,7 +303,7 @@ func parseLSN(s string) (Value, error) {
 	return Int(int64(h<<32 | l)), nil
 }
 
-// parseVector reads int2vector and oidvector: numbers between spaces, counted from 0.
+// parseVector reads an int2vector or an oidvector: a list of numbers separated by spaces, whose first index is 0.
 func (c *Codec) parseVector(typ OID, s string) (Value, error) {
 	elem := Int2OID
 	if typ == OIDVectorOID {

@@ -142,8 +142,8 @@ func appendFloat(buf []byte, typ OID, f float64, extra int) []byte {
 	return append(buf, sci...)
 }
 
-// clearly adds digits to the shortest text of f if that text lies exactly halfway between f and the next float. Such a
-// text parses to f only by the rule that ties round to even, and PostgreSQL does not rely on that.
+// The function clearly adds digits to the shortest text of f if that text lies exactly halfway between f and the next
+// float. Such a text parses to f only by the rule that ties round to even, and PostgreSQL does not rely on that rule.
 func clearly(f float32, text string) string {
 	for {
 		v, err := strconv.ParseFloat(text, 64)

@@ -40,7 +40,7 @@ func floorDiv(n, d int64) (q, r int64) {
 	return q, r
 }
 
-// Interval is PostgreSQL's: months, days and µs are kept apart.
+// Interval is an interval as PostgreSQL represents it, with separate counts of months, days and µs.
 type Interval struct {
 	Months int32
 	Days   int32

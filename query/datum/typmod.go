@@ -36,7 +36,7 @@ func Fit(v Value, t OID, typmod int32, explicit bool) (Value, error) {
 	return v, nil
 }
 
-// Fit is the function Fit, with a reservation for the padding.
+// Fit is like the package-level function Fit, but first reserves memory for the padding.
 func (c *Codec) Fit(v Value, t OID, typmod int32, explicit bool) (Value, error) {
 	return c.Build(PaddedSize(v, t, typmod), func() (Value, error) { return Fit(v, t, typmod, explicit) })
 }
@@ -67,7 +67,8 @@ func fitElements(a *Array, typmod int32, explicit bool) (_ Value, err error) {
 	return ArrayValue(out), nil
 }
 
-// ParseModified is Parse for a type with a modifier, or with -1 for none, as COPY reads a column.
+// ParseModified is like Parse, but also applies a type modifier, as COPY does when it reads a column. A typmod of -1
+// means no modifier.
 func (c *Codec) ParseModified(t OID, typmod int32, format int16, data []byte) (v Value, err error) {
 	if format == TextFormat && (t == IntervalOID || t == IntervalArrayOID) {
 		if v, err = c.Parse(TextOID, format, data); err != nil {
@@ -81,7 +82,7 @@ func (c *Codec) ParseModified(t OID, typmod int32, format int16, data []byte) (v
 	return c.Fit(v, t, typmod, false)
 }
 
-// ParseModifiedText is ParseText for a type with a modifier, or with -1 for none.
+// ParseModifiedText is like ParseText, but also applies a type modifier. A typmod of -1 means no modifier.
 func (c *Codec) ParseModifiedText(t OID, typmod int32, s string) (Value, error) {
 	v, err := c.parseWithFields(t, typmod, s)
 	if err != nil || typmod < 0 {
@@ -102,8 +103,7 @@ func (c *Codec) parseWithFields(t OID, typmod int32, s string) (Value, error) {
 	return c.ParseText(t, s)
 }
 
-// FitString cuts or pads to n characters. What is cut must be spaces unless the cast is
-// explicit.
+// FitString truncates or pads a text to n characters. Unless the cast is explicit, only spaces may be cut off.
 func FitString(t OID, v Value, n int, explicit bool) (Value, error) {
 	s := v.Str()
 	have := utf8.RuneCountInString(s)
@@ -157,13 +157,14 @@ const (
 	maskSecond = 1 << 12
 )
 
-// IntervalFieldsOf is what a modifier says about a literal.
+// IntervalFieldsOf returns what an interval's type modifier says about the meaning of a literal.
 func IntervalFieldsOf(typmod int32) IntervalFields {
 	mask := int(typmod>>16) & intervalFullRange
 	return IntervalFields{Unit: intervalUnitOf(typmod), Minutes: mask == maskMinute|maskSecond}
 }
 
-// IntervalFieldNames returns the fields of a modifier as SQL has them, such as "day to second"; "" if it has all.
+// IntervalFieldNames returns the fields of a modifier as SQL spells them, such as "day to second". It returns "" if
+// the modifier has all fields.
 func IntervalFieldNames(typmod int32) string {
 	mask := int(typmod>>16) & intervalFullRange
 	if mask == intervalFullRange {
@@ -226,7 +227,7 @@ func FitInterval(iv Interval, typmod int32) (Value, error) {
 	return IntervalValue(iv), nil
 }
 
-// Interval modifiers are a mask of fields in the high half and a precision in the low.
+// The modifier of an interval has a mask of fields in its high half, and a precision in its low half.
 const (
 	intervalFullRange     = 0x7fff
 	intervalFullPrecision = 0xffff

@@ -74,7 +74,7 @@ func Bytes(b []byte) Value {
 	return Value{kind: KindString, num: int64(len(b)), ptr: unsafe.Pointer(unsafe.SliceData(b))}
 }
 
-// Micros makes a timestamp or a time of day, Days a date.
+// Micros makes a timestamp or a time of day. Days makes a date.
 func Micros(us int64) Value { return Value{kind: KindTime, num: us} }
 func Days(n int64) Value    { return Value{kind: KindTime, num: n} }
 
@@ -175,9 +175,9 @@ func CloneRow(row []Value) []Value {
 	return kept
 }
 
-// OverwriteRow copies row into kept, as CloneRow would, but reuses the memory of kept. kept must hold nulls or the
-// result of an earlier call, and nothing else may refer to its values. It returns the number of bytes by which kept
-// has grown.
+// OverwriteRow copies row into the slice kept, as CloneRow would, but reuses the memory of that slice. The slice must
+// hold nulls or the result of an earlier call, and nothing else may refer to its values. OverwriteRow returns the
+// number of bytes by which the kept row has grown.
 func OverwriteRow(kept, row []Value) (growth int64) {
 	for i, v := range row {
 		switch old := kept[i]; {
@@ -215,11 +215,11 @@ func (v Value) without(n *int) bool {
 	return *n < 0
 }
 
-// Size estimates the memory of v in bytes, for the accounting of sorts and hash tables. It is that of a copy: parts
-// that are shared count each time, and a number counts with all its digits.
+// Size estimates the memory of v in bytes, for the accounting of sorts and hash tables. It gives the size of a copy: a
+// shared part counts each time that it occurs, and a number counts with all its digits.
 func (v Value) Size() int64 { return v.SizeUpTo(math.MaxInt64) }
 
-// SizeUpTo is Size, but stops counting once the size exceeds most.
+// SizeUpTo is like Size, but stops counting once the size exceeds the given limit.
 func (v Value) SizeUpTo(most int64) int64 {
 	size := int64(unsafe.Sizeof(v)) + int64(len(v.Str()))
 	var parts []Value

@@ -31,8 +31,8 @@ func SettingZone(name string) (*time.Location, error) {
 	return loadZone(name)
 }
 
-// OffsetZone returns the fixed zone that is east seconds east of UTC. It has the name that PostgreSQL gives it, such
-// as <-03>+03.
+// OffsetZone returns the fixed zone with the given offset, in seconds east of UTC. The zone has the name that
+// PostgreSQL gives it, such as <-03>+03.
 func OffsetZone(east int) (*time.Location, error) {
 	signs, seconds := "+-", east
 	if east < 0 {
@@ -85,7 +85,7 @@ func namedZone(name string) (*time.Location, bool) {
 	return loc, err == nil
 }
 
-// LoadZoneEast is LoadZone where an offset counts east, as make_timestamptz has it.
+// LoadZoneEast is like LoadZone, but a positive offset means east of UTC, as in make_timestamptz.
 func LoadZoneEast(name string) (*time.Location, error) {
 	if off, ok := scanOffset(name); ok {
 		return time.FixedZone("", off), nil
@@ -134,7 +134,7 @@ func smallInt(s string) (int, bool) {
 	return int(n), err == nil && len(s) <= 9
 }
 
-// ZoneOffset returns the seconds east of UTC that hold in loc at a timestamptz.
+// ZoneOffset returns the offset of loc at a given timestamptz, in seconds east of UTC.
 func ZoneOffset(us int64, loc *time.Location) (seconds int, abbrev string) {
 	if loc == msk {
 		return mskOffset(TimeOf(us)), "MSK"

@@ -10,8 +10,8 @@ import (
 // a conversion. The zero ZoneClock is ready to use. One goroutine at a time may use it.
 type ZoneClock struct {
 	loc  *time.Location
-	at   zoneSpan // of the last timestamp
-	wall zoneSpan // of the last wall clock
+	at   zoneSpan // the span of the last timestamptz that was converted
+	wall zoneSpan // the span of the last local time that was converted
 }
 
 // zoneSpan is a time for which one offset holds in a zone.
@@ -40,7 +40,7 @@ func spanAt(us int64, loc *time.Location) zoneSpan {
 
 func (s *zoneSpan) holds(us int64) bool { return us >= s.since && us < s.until }
 
-// fromLocal converts a local time to a timestamptz. The span must contain the time one day earlier.
+// fromLocal converts a local time to a timestamptz. The span must contain the instant one day before that local time.
 func (s *zoneSpan) fromLocal(us int64) int64 {
 	asBefore, asAfter := us-int64(s.seconds)*MicrosPerSecond, us-int64(s.next)*MicrosPerSecond
 	if asAfter < s.until && (asBefore < s.until || asBefore > asAfter) || s.until == math.MaxInt64 {
@@ -49,7 +49,8 @@ func (s *zoneSpan) fromLocal(us int64) int64 {
 	return asAfter
 }
 
-// find returns the span of loc that contains us. It reuses have if that span contains us.
+// find returns the span of loc that contains the timestamp us. It reuses the span in the parameter have if that span
+// contains the timestamp.
 func (c *ZoneClock) find(have *zoneSpan, us int64, loc *time.Location) *zoneSpan {
 	if c.loc != loc {
 		*c = ZoneClock{loc: loc}
@@ -60,7 +61,7 @@ func (c *ZoneClock) find(have *zoneSpan, us int64, loc *time.Location) *zoneSpan
 	return have
 }
 
-// Offset is ZoneOffset.
+// Offset is like ZoneOffset, but uses the cached span.
 func (c *ZoneClock) Offset(us int64, loc *time.Location) (seconds int, abbrev string) {
 	if loc == msk {
 		return ZoneOffset(us, loc)
@@ -78,7 +79,7 @@ func (c *ZoneClock) ToLocal(us int64, loc *time.Location) int64 {
 	return us + int64(seconds)*MicrosPerSecond
 }
 
-// FromLocal is the function FromLocal.
+// FromLocal is like the package-level function FromLocal, but uses the cached span.
 func (c *ZoneClock) FromLocal(us int64, loc *time.Location) int64 {
 	if us == Infinity || us == NegInfinity || loc == msk {
 		return FromLocal(us, loc)

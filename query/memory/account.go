@@ -9,8 +9,8 @@ const (
 	// allowance is the memory that a session may keep even if its role is over its quota. It lets the session run
 	// small statements, for example to free what it holds.
 	allowance = 512 << 10
-	// minimum is the memory that a session may keep even if the node is full. It is enough to prepare the statements
-	// of a writer.
+	// minimum is the memory that a session may keep even if the node is full. It is enough for a writing client to
+	// prepare its statements.
 	minimum = 16 << 10
 )
 
@@ -129,8 +129,8 @@ func (a *Account) Close() {
 	a.used, a.closed = 0, true
 }
 
-// mayKeep returns an error if the node has no room for a session that keeps used bytes. A session within its allowance
-// is refused only if the node is well beyond its limit, which takes hundreds of such sessions.
+// mayKeep returns an error if the node has no room for a session that keeps the given number of bytes. A session
+// within its allowance is refused only if the node is well beyond its limit, which takes hundreds of such sessions.
 func (a *Account) mayKeep(used int64) error {
 	switch {
 	case used > allowance:
@@ -141,7 +141,8 @@ func (a *Account) mayKeep(used int64) error {
 	return a.role.checkOverdraft()
 }
 
-// addLocked adds bytes, which may be negative, to the count. It fails unless the quota has room for bytes plus spare.
+// addLocked adds a number of bytes, which may be negative, to the count. It fails unless the quota has room for those
+// bytes, and for the parameter spare in addition.
 func (a *Account) addLocked(bytes, spare int64) error {
 	if a.closed {
 		return nil
@@ -191,7 +192,7 @@ func (c *Charge) Release() {
 	}
 }
 
-// set returns what the whole account counts afterwards.
+// set changes the size of the charge, and returns the total of the whole account afterwards.
 func (c *Charge) set(a *Account, bytes int64) (used int64, err error) {
 	err = a.role.withinQuota(func() error {
 		a.mu.Lock()

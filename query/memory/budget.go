@@ -15,7 +15,7 @@ import (
 type Budget struct {
 	Node    *Limit
 	Ledger  *Ledger // the statement's ledger; if nil, nothing is counted for the role
-	Site    any     // identifies the operator in the Ledger; operators with nil and the same What share a count
+	Site    any     // identifies the operator in the Ledger; if it is nil, What does
 	WorkMem int64   // in bytes
 	Used    int64
 	What    string // the operator, for the message
@@ -27,26 +27,26 @@ type Budget struct {
 	MaySpill func() bool
 	// Unspillable is the part of Used that an Offer cannot free.
 	Unspillable int64
-	// Refused is set once a statement was told that it may keep no more.
+	// Refused is set once the budget has refused to let the statement keep more memory.
 	Refused bool
 
 	overQuota error // the last step exceeded the quota of the role
 	inReserve bool  // the last step needed memory that is reserved for other roles
 }
 
-// At returns b for the operator at a site of the plan.
+// At returns a copy of b for the operator at the given site of the plan.
 func (b Budget) At(site any) Budget {
 	b.Site = site
 	return b
 }
 
-// AddRow counts a row that is kept. It fails if that is too much.
+// AddRow counts a row that the operator keeps. It fails if the row exceeds the budget.
 func (b *Budget) AddRow(row []datum.Value) error { return b.AddBytes(datum.RowSize(row)) }
 
 // budgetStep is how much a budget may grow between two checks of the node's memory.
 const budgetStep = 64 << 10
 
-// AddBytes counts n bytes more. It fails if that is too much.
+// AddBytes counts n more bytes. It fails if they exceed the budget.
 func (b *Budget) AddBytes(n int64) error {
 	if b.count(n) && (b.Grows || b.Used <= b.WorkMem) {
 		return nil
@@ -92,7 +92,7 @@ func (b *Budget) count(n int64) bool {
 
 // Spilled records that the operator has moved its rows to files, whose buffers take the given number of bytes.
 func (b *Budget) Spilled(buffers int64) {
-	_ = b.Ledger.Set(b.key(), b.Used+buffers, 0) // if the quota has no room for them, the earlier count stays
+	_ = b.Ledger.Set(b.key(), b.Used+buffers, 0) // if the quota has no room for the buffers, the earlier count stays
 }
 
 func (b *Budget) key() any { return [3]any{b.Site, b.What, b.Grows} }

@@ -7,8 +7,8 @@ import "time"
 const standstill = patience - 5*time.Second
 
 // Excess returns how many bytes the node should free by ending stuck readers, which are sessions whose clients have
-// stopped reading. stuck is the memory that they hold. urgent says that the node is beyond its limit. Excess drops
-// spares first. Call it several times a second.
+// stopped reading. The parameter stuck is the memory that those sessions hold. The result urgent says that the node is
+// beyond its limit. Excess drops spares first. Call it several times a second.
 //
 // A slow reader looks the same as a dead one, so readers are ended only if they cause a shortage. That is the case if
 // they hold over half of the limit while the reserve is in use, or more than the margin while the node is beyond its

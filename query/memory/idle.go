@@ -22,7 +22,7 @@ type idleStatements struct {
 	freed atomic.Int64 // bytes that were spilled since the last forced collection
 
 	mu      sync.Mutex // guards ledgers
-	ledgers list.List  // of *Ledger, the longest idle first
+	ledgers list.List  // of *Ledger; the one that has been idle longest comes first
 }
 
 // parking is the part of a Ledger that lets its statement spill while the statement is idle. The session's goroutine
@@ -41,9 +41,9 @@ type offer struct {
 	left  int64 // bytes that stay in memory
 }
 
-// Offer registers a function that frees the memory of b while the statement is idle. Another goroutine may call spill,
-// possibly more than once, with the counted size. spill reports whether it has succeeded. The statement must be able
-// to continue either way.
+// Offer registers a function that frees the memory of b while the statement is idle. Another goroutine may call the
+// function spill, possibly more than once, and passes it the counted size. The function reports whether it has
+// succeeded. The statement must be able to continue either way.
 func (b *Budget) Offer(spill func(bytes int64) bool) {
 	l := b.Ledger
 	if !l.resumable || l.Account == nil {
@@ -128,8 +128,8 @@ func (s *idleStatements) spill(role *Role, bytes int64) bool {
 	return total > 0
 }
 
-// spillOne spills one statement. The statement stays in the list until the spill is complete, so that others who need
-// its memory wait for the spill instead of being refused.
+// spillOne spills one statement. The statement stays in the list until the spill is complete, so that other sessions
+// that need its memory wait for the spill instead of being refused.
 func (s *idleStatements) spillOne(l *Ledger) (freed int64) {
 	l.spilling.Lock()
 	defer l.spilling.Unlock()

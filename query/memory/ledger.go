@@ -10,7 +10,8 @@ type Ledger struct {
 	parking
 }
 
-// Set replaces the count of a site with bytes. It fails unless the quota has room for bytes plus spare.
+// Set replaces the count of a site with the given number of bytes. It fails unless the quota has room for those bytes,
+// and for the parameter spare in addition.
 func (l *Ledger) Set(site any, bytes, spare int64) error {
 	if l.role() == nil {
 		return nil
@@ -40,7 +41,8 @@ func (l *Ledger) counted(site any) int64 {
 	return l.sites[site]
 }
 
-// lower reduces the count of a site to at most most bytes, and returns by how much it has fallen.
+// lower reduces the count of a site so that it does not exceed the given limit. It returns by how much the count has
+// fallen.
 func (l *Ledger) lower(site any, most int64) int64 {
 	l.Account.mu.Lock()
 	defer l.Account.mu.Unlock()

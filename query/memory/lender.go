@@ -15,7 +15,8 @@ const (
 	// patience is how long a loan waits before it fails, counted from the last grant to its role. It does not apply to
 	// workspaces, because only running statements hold those, and running statements end.
 	patience = 30 * time.Second
-	// period is how long it is expected to take until a granted loan has been allocated, and so shows on the heap.
+	// period is how long a borrower is expected to take to allocate a granted loan. After that time, the loan shows on
+	// the heap.
 	period = 500 * time.Millisecond
 	// reviewEvery is how often the lender retries the waiting loans. It has to poll, since nothing signals a change of
 	// the balance.
@@ -97,7 +98,7 @@ func (d *desk) lineOf(role *Role) *line {
 }
 
 // try grants a loan immediately, unless it would overtake waiting loans. A loan that already holds bytes may overtake,
-// because the others are waiting for it to finish.
+// because the waiting loans need it to finish.
 func (l *lender) try(n *Loan, bytes int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -128,8 +129,8 @@ func (l *lender) overdrawLocked(n *Loan, bytes int64) bool {
 	case n.Purpose == Ahead:
 		bound = l.node.half()
 	case n.Purpose == Copy:
-		// Count all loans for Copy, since they may take longer than two periods to fill. Leave room for the append
-		// too.
+		// Count all loans for Copy, since they may take longer than two periods to fill. Also leave room for appending
+		// the copied rows.
 		bound -= l.copying + l.node.quarter()
 	case n.Purpose == Work && role.working < ownWorkspaces*WorkspaceBytes:
 		bound = math.MaxInt64
@@ -161,7 +162,7 @@ func (l *lender) isInBurst(n *Loan) bool {
 	return n.Purpose.fillsSocket() && others > l.node.margin()
 }
 
-// promiseLocked adds bytes of a loan's overdraft to the promises. Negative bytes remove them.
+// promiseLocked adds some bytes of a loan's overdraft to the promised memory. A negative number subtracts them.
 func (l *lender) promiseLocked(n *Loan, bytes int64) {
 	l.promised.add(n.period, bytes)
 	if n.Purpose.fillsSocket() {
@@ -272,8 +273,8 @@ func (l *lender) dequeueLocked(n *Loan, err error) {
 	close(r.done)
 }
 
-// serveLocked grants as many waiting loans as it can. Only the first line may use the floor, since small loans could
-// otherwise starve a large one.
+// serveLocked grants as many waiting loans as it can. Only the first role's line may use the floor, since small loans
+// could otherwise starve a large one.
 func (l *lender) serveLocked(d *desk) {
 	for i := 0; i < len(d.lines); {
 		q := d.lines[i]

@@ -16,7 +16,7 @@ func (l *Limit) quarter() int64 { return l.Bytes / 4 }
 // readers. It is also how far small sessions may overdraw the account.
 func (l *Limit) margin() int64 { return l.Bytes / 16 }
 
-// little is how much a role may keep without ever counting as the cause of a shortage.
+// The method little returns how much a role may keep without ever counting as the cause of a shortage.
 func (l *Limit) little() int64 { return max(allowance, l.Bytes/64) }
 
 // unfilledSockets returns how much more memory the kernel would take if all clients sent large messages that have to

@@ -31,7 +31,7 @@ type Limit struct {
 	sessions atomic.Int64 // the number of open accounts
 	sockets  atomic.Int64 // bytes that the kernel holds
 	spared   atomic.Int64 // bytes of all Spares
-	counted  atomic.Int64 // by all Roles together
+	counted  atomic.Int64 // the bytes that all Roles count together
 	reserved atomic.Int64 // for values that are being built
 	built    atomic.Int64 // bytes of values since the last collection
 
@@ -61,7 +61,8 @@ func withStacks(metric string) int64 {
 // heap, justifies neither.
 func (l *Limit) held() int64 { return l.sockets.Load() + l.Live() - l.Padding }
 
-// Fits reports whether the node would stay below its limit with bytes more. A nil Limit is unlimited.
+// Fits reports whether the node would stay below its limit after allocating the given number of bytes. A nil Limit is
+// unlimited.
 func (l *Limit) Fits(bytes int64) bool {
 	if l == nil || l.taken()+bytes < l.Bytes {
 		return true
@@ -78,8 +79,9 @@ func (l *Limit) Check() error {
 	return l.refusal()
 }
 
-// checkOverdraft fails if bytes more would exceed the limit by more than the margin. Unlike other refusals, it does
-// not allow an early collection, because it takes hundreds of sessions to reach this state.
+// checkOverdraft fails if allocating the given bytes would exceed the limit by more than the margin. Unlike other
+// refusals, this one does not permit an early garbage collection, because it takes hundreds of sessions to reach this
+// state.
 func (l *Limit) checkOverdraft(bytes int64) error {
 	l.makeRoom(bytes - l.margin())
 	if l.Fits(bytes - l.margin()) {
@@ -90,8 +92,8 @@ func (l *Limit) checkOverdraft(bytes int64) error {
 		WithHint("Try again when other COPYs and transactions have ended, or start the node with a larger --memory.")
 }
 
-// NoteFreed lets the next garbage collection run without waiting for freeEvery. Call it after refusing or ending
-// something, whose memory will soon be garbage that others can use.
+// NoteFreed lets the next garbage collection run without waiting for freeEvery. Call it after refusing or ending a
+// statement or a session, whose memory will soon be garbage.
 func (l *Limit) NoteFreed() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -137,8 +139,8 @@ func (l *Limit) makeRoom(wanted int64) {
 	}
 }
 
-// clearGarbage collects without waiting for freeEvery, if the wanted bytes had ample room after the last collection.
-// In that case, probably only garbage is in their way.
+// clearGarbage runs a garbage collection without waiting for freeEvery, if there was ample room for the wanted bytes
+// after the last collection. In that case, the heap has probably filled with garbage only.
 func (l *Limit) clearGarbage(wanted int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -42,7 +42,8 @@ type Loan struct {
 	Cost int64
 
 	bytes atomic.Int64 // lender.mu guards changes to bytes, and the fields below
-	// overdraft is the part of bytes beyond the floor, and period is when it was granted: see lender.promised.
+	// overdraft is the part of the loan that exceeds the floor. The field period says when that part was granted: see
+	// lender.promised.
 	overdraft, period int64
 	request           atomic.Pointer[request] // nil unless it is in the queue
 }
@@ -68,7 +69,7 @@ func (n *Loan) held(bytes int64) int64 {
 
 func (n *Loan) lender() *lender { return n.Account.role.node.lender }
 
-// Try raises the loan to bytes if that is possible without waiting, and reports whether it has.
+// Try raises the loan to the given size if that is possible without waiting, and reports whether it has done so.
 func (n *Loan) Try(bytes int64) bool { return bytes <= n.Bytes() || n.lender().try(n, bytes) }
 
 // Await raises the loan to bytes, and waits if necessary. It fails with 53200 if no loan of its role has been granted
@@ -124,9 +125,9 @@ func (n *Loan) Confirm(ctx context.Context, more int64) error {
 	return n.Await(ctx, bytes)
 }
 
-// Demand is like Try, for a borrower that will wait, or continue without the loan, if it is not granted. It returns an
-// error only if the loan is not granted, and the node would be well beyond its limit once the sockets of all clients
-// have filled.
+// Demand is like Try, for a borrower that will wait, or continue without the loan, if the loan is not granted. Demand
+// returns an error only if two things hold: the loan is not granted, and the node would be well beyond its limit once
+// the sockets of all clients have filled.
 func (n *Loan) Demand(bytes int64) error {
 	if n.Try(bytes) {
 		return nil
@@ -144,7 +145,7 @@ func (n *Loan) Check() error {
 	return n.Account.role.node.checkOverdraft(0)
 }
 
-// Repay ends the loan, or its wait. It can be used again.
+// Repay ends the loan, or its wait for memory. The Loan can be used again afterwards.
 func (n *Loan) Repay() {
 	if n.request.Load() != nil || n.Bytes() > 0 { // a grant sets bytes before it clears request
 		n.lender().repay(n)

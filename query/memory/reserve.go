@@ -41,7 +41,7 @@ func (l *Limit) Release(bytes int64) {
 	}
 }
 
-// taken is the heap, the sockets, and the reservations that the headroom does not cover.
+// taken returns the sum of the heap, the sockets, and the reservations that the headroom does not cover.
 func (l *Limit) taken() int64 {
 	return max(0, l.reserved.Load()-l.headroom()) + l.Heap() - l.Padding + l.sockets.Load()
 }

@@ -32,7 +32,7 @@ type Quota struct {
 	Superuser bool   // it may use the reserve
 }
 
-// NewRole begins to count for a role. quota returns the one that is in force.
+// NewRole begins to count the memory of a role. The function quota returns the role's current quota.
 func (l *Limit) NewRole(quota func() Quota) *Role { return &Role{node: l, quota: quota} }
 
 // Used is how many bytes are counted for the role.
@@ -49,7 +49,8 @@ func (r *Role) keepsMuch() bool {
 	return used > r.node.little() && used > r.node.counted.Load()/4
 }
 
-// needsReserve reports whether bytes more would reach into the reserve, and this role may not use the reserve.
+// needsReserve reports whether allocating the given bytes would reach into the reserve, although this role may not use
+// the reserve.
 func (r *Role) needsReserve(bytes int64) bool {
 	return r.lacksReserve() && !r.node.Fits(bytes+r.node.quarter())
 }
@@ -107,8 +108,8 @@ func (r *Role) checkOverdraft() error {
 	return r.refusal()
 }
 
-// refusal returns the error for a role that may not use the reserve. It does not allow an early collection, or a role
-// that keeps retrying would make the node collect garbage all the time.
+// refusal returns the error for a role that may not use the reserve. This refusal does not permit an early garbage
+// collection. Otherwise a role that keeps retrying would make the node collect garbage all the time.
 func (r *Role) refusal() error {
 	return pgerror.Newf(pgerrcode.OutOfMemory, "out of memory").
 		WithDetail("Role \"%s\" keeps about %d bytes on this node, and the rest of the memory is reserved for other roles.",
@@ -118,20 +119,20 @@ func (r *Role) refusal() error {
 
 const hintFree = "Close cursors, deallocate prepared statements, or wait for the role's other queries."
 
-// withinQuota calls count, which must fail if it would exceed the quota. After a failure, it spills the role's idle
-// statements and retries.
+// withinQuota calls the function count, which must fail if it would exceed the quota. After a failure, withinQuota
+// spills the role's idle statements and retries.
 func (r *Role) withinQuota(count func() error) error {
 	for count() != nil {
 		if !r.node.idle.spill(r, 1) {
-			return count() // another session may have spilled the last of them
+			return count() // another session may have spilled the last idle statement
 		}
 	}
 	return nil
 }
 
-// take adds bytes to the role's count if the quota has room for bytes plus spare.
+// take adds bytes to the role's count if the quota has room for those bytes, and for the parameter spare in addition.
 func (r *Role) take(bytes, spare int64) error {
-	r.add(bytes) // first, so that two sessions cannot take the same room
+	r.add(bytes) // add before checking, so that two sessions cannot take the same room
 	q := r.quota()
 	if q.Bytes < 0 || r.used.Load()+spare <= q.Bytes {
 		return nil

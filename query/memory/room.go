@@ -29,7 +29,7 @@ func (r Room) Check(bytes int64) error {
 	case bytes <= allowance:
 		return nil
 	case r.Account != nil && bytes <= min(datum.MaxText, r.Account.Borrowed(Message)+r.Account.Borrowed(Read)):
-		// A loan already covers it.
+		// A loan already covers the values.
 		return nil
 	case bytes <= datum.MaxText:
 		return r.Node.Reserve(0)

@@ -2,9 +2,10 @@ package memory
 
 import "context"
 
-// A statement that sorts, joins or groups has buffers that it cannot spill: a page of each input, the rows for its next
-// run, and a block for each run or partition. No Budget counts these, so a thousand such statements at once would overrun
-// the node. Each borrows them as its workspace, but only while it runs: see Account.LeaveWorkspaces.
+// A statement that sorts, joins or groups has buffers that it cannot spill: a page of each input, the rows for its
+// next run, and a block for each run or partition. No Budget counts these buffers, so a thousand such statements at
+// once would overrun the node. Each statement therefore borrows the buffers as its workspace, but only while it runs:
+// see Account.LeaveWorkspaces.
 const (
 	// WorkspaceBytes is an estimate of those buffers.
 	WorkspaceBytes = 512 << 10
@@ -24,7 +25,7 @@ type Workspace struct {
 // wait.
 //
 // Idle cursors and slow readers keep their buffers without holding a workspace, so the queue does not limit their
-// number. If a role has pushed the node over its limit with them, Await refuses the role's next long query.
+// number. If a role has pushed the node over its limit with such buffers, Await refuses the role's next long query.
 func (w *Workspace) Await(ctx context.Context) error {
 	if !w.lacks() {
 		return nil

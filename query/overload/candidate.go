@@ -71,7 +71,8 @@ func exactMatches(declared, args []OID) int {
 	return n
 }
 
-// preferredMatches counts exact matches and preferred types of the argument's category.
+// preferredMatches counts the arguments for which a candidate declares either the exact type, or the preferred type of
+// the argument's category.
 func preferredMatches(declared, args []OID) int {
 	n := 0
 	for i, t := range args {

@@ -97,8 +97,8 @@ func CanCoerce(sources, targets []OID, ctx CastContext) bool {
 	return true
 }
 
-// CommonType is PostgreSQL's select_common_type: the type that all operands of CASE,
-// UNION, ARRAY … are converted to. what names the construct in the message.
+// CommonType is PostgreSQL's select_common_type. It returns the type to which all operands of a construct such as
+// CASE, UNION or ARRAY are converted. The parameter what names the construct in the error message.
 func CommonType(types []OID, what string, at int32) (OID, error) {
 	common := types[0]
 	for _, t := range types[1:] {

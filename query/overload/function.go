@@ -34,8 +34,8 @@ type Function struct {
 	Collected  int // how many arguments are collected, -1 if none are
 }
 
-// FindFunction is PostgreSQL's func_get_detail. names are those of named arguments, nil for
-// positional ones; expanded says that VARIADIC was written.
+// FindFunction is PostgreSQL's func_get_detail. The parameter names has the names of the arguments, and is nil if all
+// are positional. The parameter expanded says that the call has the keyword VARIADIC.
 func FindFunction(name string, args []OID, names []string, expanded bool, at int32) (*Function, error) {
 	candidates := functionCandidates(name, args, names, expanded)
 	for _, c := range candidates {
@@ -102,7 +102,7 @@ func spellOut(p *pgdata.Proc, n int, expanded bool) (declared []OID, variadic in
 			declared = append(declared, OID(p.Variadic))
 		}
 		if OID(p.Variadic) == datum.AnyOID {
-			collected = -1 // "any" takes them one by one
+			collected = -1 // VARIADIC "any" takes its arguments one by one, and not as an array
 		}
 		return declared, collected, true
 	}

@@ -8,9 +8,9 @@ type resolved struct {
 	result OID
 }
 
-// resolvePolymorphic is PostgreSQL's enforce_generic_type_consistency: it puts concrete
-// types in the place of anyelement, anyarray, anycompatible … ; ok is false if the
-// arguments contradict each other or tell nothing.
+// resolvePolymorphic is PostgreSQL's enforce_generic_type_consistency. It replaces polymorphic types, such as
+// anyelement, anyarray and anycompatible, with concrete types. ok is false if the arguments contradict each other, or
+// do not determine the types.
 func resolvePolymorphic(declared, actual []OID, result OID) (resolved, bool) {
 	exact, ok := unifyExact(declared, actual)
 	if !ok {

@@ -31,8 +31,8 @@ type crew struct {
 	todo   chan *part   // the scheduled parts that nobody has taken yet; it has room for all parts
 
 	scheduled, returned int   // counts of parts
-	next, left          int64 // the first entry that is not scheduled, and how many such entries remain
-	length              int64 // of a part
+	next, left          int64 // the first entry that is not scheduled yet, and how many entries remain
+	length              int64 // the number of entries in a part
 
 	ctx     context.Context // the workers' context, since they keep running between the session's calls
 	cancel  context.CancelFunc
@@ -89,7 +89,7 @@ func (w *crew) advance(ctx context.Context) *part {
 	return p
 }
 
-// schedule gives the next entries to the parts that are free.
+// schedule assigns the next ranges of entries to the parts that are free.
 func (w *crew) schedule() {
 	for ; w.left > 0 && w.scheduled < w.returned+len(w.parts); w.scheduled++ {
 		p, n := w.parts[w.scheduled%len(w.parts)], min(w.length, w.left)
@@ -115,7 +115,7 @@ func (w *crew) hire(turns *turn.Taker) {
 	}
 }
 
-// work is a worker. It never waits for the session, so an idle cursor has no workers.
+// work is the goroutine of a worker. It never waits for the session, so an idle cursor has no workers.
 func (w *crew) work(spare turn.Spare) {
 	defer w.workers.Add(-1)
 	defer spare.End()

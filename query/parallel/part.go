@@ -13,7 +13,7 @@ import (
 const partValues = 16 << 10
 
 // part is a range of entries, and the memory for their rows. The goroutine that takes a part from crew.todo owns it.
-// Ownership returns to the session when the session receives from done.
+// Ownership returns to the session when the session receives from the channel done.
 type part struct {
 	reader  relation.Part
 	filter  Filter    // nil passes all rows
@@ -22,7 +22,7 @@ type part struct {
 
 	entries relation.Span
 	values  []datum.Value // the columns of the rows that have passed, row after row
-	rows    int           // in values
+	rows    int           // the number of rows in the slice values
 	taken   int           // how many of the rows have been returned
 }
 
@@ -56,7 +56,7 @@ func (p *part) keep(rows [][]datum.Value) {
 	p.values, p.rows = values, p.rows+len(rows)
 }
 
-// take copies the next rows of the part into rows.
+// take copies the part's next rows into the given slice.
 func (p *part) take(rows [][]datum.Value) {
 	values := p.values[p.taken*len(p.columns):]
 	for _, row := range rows {

@@ -11,7 +11,7 @@ import (
 // Config describes one scan.
 type Config struct {
 	Account    *memory.Account // lends the memory of parts
-	Workers    int             // the most that the scan may have, beside its session
+	Workers    int             // the most workers that the scan may have, in addition to its session
 	Columns    []bool          // which of the source's columns the query uses
 	Descending bool
 	// NewFilter returns a filter that shares nothing with the session or with other filters. If it is nil, workers only
@@ -48,16 +48,16 @@ type Scan struct {
 	config Config
 	source relation.Divisible
 
-	pages, pause int   // the pages that the source has read alone, and how many it must before the next crew
+	pages, pause int   // how many pages the source has read alone, and must read before the next crew
 	crew         *crew // nil while the source reads by itself
-	part         *part // of crew, whose rows are being returned
+	part         *part // the crew's part whose rows are being returned
 
 	buffer relation.BatchBuffer // for the rows of parts
 	ready  [][]datum.Value      // rows of part or of the source that have not been returned yet
 	row    []datum.Value
 }
 
-// NewScan returns rows that replace source, and close it.
+// NewScan returns a Scan that takes the place of source. Closing the Scan closes source.
 func NewScan(source relation.Divisible, c Config) *Scan {
 	return &Scan{config: c, source: source, pause: firstPause}
 }

@@ -40,7 +40,8 @@ func (cat Catalog) checkByOID(oid OID) (check, bool) {
 	return check{}, false
 }
 
-// andChecks makes a lister that returns the records of others, which may be nil, followed by those of each check.
+// andChecks returns a lister that first calls the lister in the parameter others, which may be nil. It then appends
+// the records of each check.
 func andChecks(others lister, describe func(check, Catalog) []record) lister {
 	return func(cat Catalog) (list []record) {
 		if others != nil {

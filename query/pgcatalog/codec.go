@@ -18,8 +18,8 @@ func (cat Catalog) Codec() *datum.Codec {
 	return c
 }
 
-// StyleOf reads the settings that shape the text of values. The session has checked them
-// when they were SET; what does not parse counts as the default.
+// StyleOf reads the settings that affect the text form of values. The session has checked them when they were SET. A
+// setting that does not parse counts as its default.
 func StyleOf(s Session) datum.Style {
 	style := datum.DefaultStyle()
 	setting := func(name string) string {

@@ -62,8 +62,8 @@ func (cat Catalog) identityOf(d *relation.Desc, i int) byte {
 	return 0
 }
 
-// isNotNull reports whether column i is shown as NOT NULL. In a shared stream, term and appended_at are not: they have
-// no default there, so tools would demand the values that INSERT refuses.
+// isNotNull reports whether column i is shown as NOT NULL. In a shared stream, term and appended_at are shown as
+// nullable. They have no default there, so NOT NULL would make tools demand values for them, which INSERT refuses.
 func (cat Catalog) isNotNull(d *relation.Desc, i int) bool {
 	if d.Shared && d.EntryID < i && i <= d.AppendedAt {
 		return cat.exports()

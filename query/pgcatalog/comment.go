@@ -12,7 +12,7 @@ import (
 // An objectKey is the OID of an object, and the OID of its catalog table, or 0 for any table.
 type objectKey struct{ table, oid OID }
 
-// builtInComments are those that PostgreSQL has on its own objects.
+// builtInComments holds the comments that PostgreSQL has on its own objects.
 var builtInComments = sync.OnceValue(func() map[objectKey]Value {
 	m := map[objectKey]Value{}
 	t := Objects("pg_description")
@@ -23,8 +23,8 @@ var builtInComments = sync.OnceValue(func() map[objectKey]Value {
 	return m
 })
 
-// Description is the comment on an object of a table of pg_catalog, null if it has none. Without a
-// table it is that of any object with the OID.
+// Description returns the comment on an object, or null if there is none. The parameter table names the table of
+// pg_catalog that lists the object. If table is empty, any object with the OID matches.
 func (cat Catalog) Description(table string, oid OID) Value {
 	key := objectKey{oid: oid}
 	if class := systemDescs()[relationKey{"pg_catalog", table}]; class != nil {
@@ -38,7 +38,8 @@ func (cat Catalog) Description(table string, oid OID) Value {
 	return cat.ColumnDescription(oid, 0)
 }
 
-// ColumnDescription is the comment on the column of a relation, or for attnum 0 on the relation; null if it has none.
+// ColumnDescription returns the comment on a column of a relation, or null if there is none. If attnum is 0, it
+// returns the comment on the relation itself.
 func (cat Catalog) ColumnDescription(oid OID, attnum int) Value {
 	if d := cat.RelationByOID(oid); d != nil {
 		for number, comment := range d.Comments() {

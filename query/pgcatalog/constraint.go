@@ -151,7 +151,7 @@ func (k Index) index() *relation.Desc {
 	}
 }
 
-// Definition is the statement that would make the index.
+// Definition returns the CREATE INDEX statement for the index.
 func (k Index) Definition(schema string) string {
 	kind := "INDEX"
 	if k.Unique {
@@ -304,7 +304,7 @@ func listConstraints(cat Catalog) []record {
 	return list
 }
 
-// pgConstraint is what all rows of pg_constraint have in common.
+// pgConstraint returns a record with the columns that all rows of pg_constraint have in common.
 func pgConstraint(stream *relation.Desc, name string, columns []int) record {
 	return record{
 		"conname": text(name), "connamespace": oidValue(SchemaOID(stream.Schema)), "conrelid": oidValue(stream.OID),

@@ -55,7 +55,7 @@ func decimal(n int64) Value { return text(strconv.FormatInt(n, 10)) }
 // counterRelation returns the sequence of a counter as a query reads it, or nil.
 func (cat Catalog) counterRelation(schema, name string) relation.Relation {
 	session, ok := cat.Session.(SessionCounters)
-	sequence, _ := cat.sequenceByName(schema, name) // an ambiguous name means none
+	sequence, _ := cat.sequenceByName(schema, name) // an ambiguous name counts as not found
 	if !ok || sequence == nil {
 		return nil
 	}
@@ -101,7 +101,8 @@ func (cat Catalog) sequenceStates(desc *relation.Desc, session SessionCounters) 
 	})
 }
 
-// listInfoSequences leaves out identities, which information_schema.columns describes.
+// listInfoSequences lists information_schema.sequences. It leaves out the sequences of identity columns, which
+// information_schema.columns describes.
 func listInfoSequences(cat Catalog) (list []record) {
 	for _, c := range cat.counters() {
 		if c.Counter.Identity != 0 {
@@ -119,7 +120,7 @@ func listInfoSequences(cat Catalog) (list []record) {
 	return list
 }
 
-// listDependencies has those rows of pg_depend by which tools find the sequence of a column.
+// listDependencies lists the rows of pg_depend by which tools find the sequence of a column.
 func listDependencies(cat Catalog) (list []record) {
 	add := func(catalog string, object OID, kind byte, on OID, column int) {
 		list = append(list, record{"classid": catalogOID(catalog), "objid": oidValue(object), "deptype": char(kind),

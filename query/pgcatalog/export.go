@@ -11,8 +11,8 @@ import (
 // streams as plain tables, and nothing that only WALLE has: no schema walle, no options, and no publications.
 
 // Exports reports whether a session belongs to pg_dump. application_name is not reliable for that, since users can
-// override it. Instead, it relies on two settings that every pg_dump makes: it turns off synchronize_seqscans, which
-// has no other effect here, and it empties search_path.
+// override it. Instead, Exports relies on two settings that every pg_dump changes: pg_dump turns off
+// synchronize_seqscans, which has no other effect here, and empties search_path.
 func Exports(s Session) bool { return Catalog{Session: s}.exports() }
 
 func (cat Catalog) exports() bool {

@@ -8,8 +8,8 @@ import (
 
 const statementsName, statementsOID = "pg_stat_statements", 15001
 
-// extensions are all built in. They have the versions of PostgreSQL 15, by which monitors choose their columns, and OIDs
-// so low that pg_dump leaves them out.
+// extensions lists the extensions, which are all built in. They have the same versions as in PostgreSQL 15, because
+// monitoring tools choose their queries by the version. Their OIDs are so low that pg_dump leaves them out.
 var extensions = []struct {
 	oid                            OID
 	name, schema, version, comment string
@@ -66,7 +66,8 @@ func listAvailableExtensions(Catalog) (list []record) {
 	return list
 }
 
-// AvailableExtensions returns some columns of those two views, for the functions behind them.
+// AvailableExtensions returns the given columns of pg_available_extensions or pg_available_extension_versions, for the
+// functions on which those views are based.
 func (cat Catalog) AvailableExtensions(columns []string) (rows [][]Value) {
 	for _, rec := range listAvailableExtensions(cat) {
 		var row []Value

@@ -72,7 +72,8 @@ type foundRelations struct {
 	found []*relation.Desc
 }
 
-// keysOfStreams narrows walle.streams, whose first column is the name, to what was found.
+// keysOfStreams returns the keys that narrow a scan of walle.streams to the relations that were found. The first
+// column of walle.streams is the stream's name.
 func (cat Catalog) keysOfStreams() []relation.IndexKey {
 	few, ok := cat.Resolver.(*foundRelations)
 	if !ok {
@@ -91,7 +92,7 @@ func StreamsOfIndex(name string) (streams []string) {
 		return []string{stream}
 	}
 	if strings.HasSuffix(name, "_key") || strings.HasSuffix(name, "_idx") || strings.HasSuffix(name, pgname.SequenceSuffix) {
-		// The suffix follows the stream's name and the column's.
+		// The name of a key's index consists of the stream's name, the column's name, and the suffix.
 		for i, c := range name[:len(name)-len("_key")] {
 			if c == '_' {
 				streams = append(streams, name[:i])

@@ -29,8 +29,8 @@ func CreatedIndexID(oid OID) (id uint32, ok bool) {
 	return uint32(oid &^ createdBits), oid&createdBits == createdBits
 }
 
-// shownIndexes returns the indexes of a relation that the catalogs list. They name no hidden column of a table, except as an
-// expression.
+// shownIndexes returns those indexes of a relation that the catalogs list. The listed indexes never name a hidden
+// column of a table, except as an expression.
 func (cat Catalog) shownIndexes(d *relation.Desc) []Index {
 	list := IndexesOf(d)
 	if d.IsListedAsTable() {

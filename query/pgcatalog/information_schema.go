@@ -9,7 +9,8 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// constraintRecord is what the views of information_schema on constraints have in common.
+// constraintRecord returns a record with the columns that all of information_schema's views of constraints have in
+// common.
 func constraintRecord(cat Catalog, stream *relation.Desc, name string) record {
 	return record{
 		"constraint_catalog": cat.databaseName(), "constraint_schema": text(stream.Schema), "constraint_name": text(name),
@@ -30,7 +31,8 @@ func listTableConstraints(cat Catalog) (list []record) {
 	return list
 }
 
-// listKeyColumns has a row for each column of a constraint. A view without ordinal_position ignores it.
+// listKeyColumns lists a row for each column of a constraint. The rows include ordinal_position, which a view without
+// that column ignores.
 func listKeyColumns(cat Catalog) (list []record) {
 	for _, k := range cat.constraints() {
 		for i, name := range k.ColumnNames() {

@@ -17,7 +17,8 @@ func (cat Catalog) SearchPath() []string {
 	return slices.Insert(path, 0, "pg_catalog")
 }
 
-// ExplicitPath returns the schemas of search_path that exist, each once. "$user" means none, not even for the role walle.
+// ExplicitPath returns the schemas of search_path that exist, without duplicates. The item "$user" never names a
+// schema, not even if the role is called walle.
 func (cat Catalog) ExplicitPath() []string {
 	text := "public"
 	if cat.Session != nil {

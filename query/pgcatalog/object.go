@@ -8,15 +8,15 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// ObjectTable is a table of pg_catalog about what is built in: types, functions, operators … It has all of
-// PostgreSQL's rows, even for objects that WALLE does not implement, because tools join these tables.
+// ObjectTable is a table of pg_catalog that lists built-in objects, such as types, functions or operators. It has all
+// of PostgreSQL's rows, even for objects that WALLE does not implement, because tools join these tables.
 type ObjectTable struct {
 	columns map[string]int
 	Rows    [][]Value
 	ByOID   map[OID][]Value
 }
 
-// Objects returns the table of that name, nil if it is none of these.
+// Objects returns the ObjectTable with the given name, or nil if there is none.
 func Objects(name string) *ObjectTable {
 	if load := loadObjects()[name]; load != nil {
 		return load()
@@ -24,7 +24,7 @@ func Objects(name string) *ObjectTable {
 	return nil
 }
 
-// loadObjects has each table read when it is first asked for.
+// loadObjects returns the tables of built-in objects. Each table is read when it is first used.
 var loadObjects = sync.OnceValue(func() map[string]func() *ObjectTable {
 	m := map[string]func() *ObjectTable{}
 	for _, name := range pgdata.TableNames() {

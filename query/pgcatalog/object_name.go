@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// ObjectName prints an object as its reg* type does: with its schema where the bare name
-// would not find it.
+// ObjectName prints an object as its reg* type does. The name includes the schema if the bare name would not find the
+// object.
 func (cat Catalog) ObjectName(typ, oid OID) (string, bool) {
 	data := pgdata.Load()
 	switch typ {
@@ -55,8 +55,8 @@ var namedKinds = map[OID]struct{ table, column, missing string }{
 	datum.RegdictionaryOID: {"pg_ts_dict", "dictname", "text search dictionary \"%s\" does not exist"},
 }
 
-// regprocText prints a function as regprocedure does, with its argument types, or as regproc does, which qualifies an
-// overloaded name with its schema.
+// regprocText prints a function. If withTypes is true, it adds the argument types, as regprocedure does. Otherwise it
+// follows regproc, which qualifies an overloaded name with its schema.
 func regprocText(p *pgdata.Proc, withTypes bool) string {
 	name := datum.QuoteIdent(p.Name)
 	if withTypes {

@@ -86,7 +86,7 @@ func procsIn(schema, name string) []*pgdata.Proc {
 	return pgdata.Load().ProcsByName(name)
 }
 
-// procOID finds the one function of a name, which was written as text.
+// procOID finds the only function that has the given name. The parameter text is the name as the user wrote it.
 func procOID(schema, name, text string) (OID, error) {
 	switch list := procsIn(schema, name); len(list) {
 	case 0:
@@ -108,7 +108,7 @@ func operatorsIn(schema, name string) []*pgdata.Operator {
 	return pgdata.Load().OperatorsByName(name)
 }
 
-// operOID finds the one operator of a name.
+// operOID finds the only operator that has the given name.
 func operOID(schema, name, text string) (OID, error) {
 	switch list := operatorsIn(schema, name); len(list) {
 	case 0:
@@ -271,7 +271,8 @@ func (cat Catalog) operatorOID(text string) (OID, error) {
 	return 0, noOperator(text)
 }
 
-// nameAndTypes reads name(type, …). The type NONE, of a missing operand, is 0.
+// nameAndTypes parses name(type, …). The word NONE, which stands for the missing operand of an operator, becomes the
+// type 0.
 func (cat Catalog) nameAndTypes(text string, allowNone bool) (parts []string, types []OID, err error) {
 	open := indexUnquoted(text, "(")
 	if open < 0 {

@@ -25,7 +25,7 @@ func ReplicaIdentity(stream *relation.Desc) Value {
 	return datum.Null
 }
 
-// forPublications makes a lister of one record for each stream.
+// forPublications returns a lister that makes one record for each stream.
 func forPublications(describe func(*relation.Desc) record) lister {
 	return func(cat Catalog) (list []record) {
 		for _, d := range cat.relations() {

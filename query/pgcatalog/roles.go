@@ -8,11 +8,11 @@ import (
 
 // SessionRights may be implemented by a Session that knows the roles of the cluster.
 type SessionRights interface {
-	// Rights returns the roles, and the one in whose name the session acts.
+	// Rights returns all roles, and the role in whose name the session acts.
 	Rights() (*rights.State, rights.OID)
 }
 
-// Rights returns the roles as the session sees them, and the one in whose name it acts.
+// Rights returns all roles as the session sees them, and the role in whose name the session acts.
 func (cat Catalog) Rights() (*rights.State, rights.OID) {
 	if s, ok := cat.Session.(SessionRights); ok {
 		return s.Rights()
@@ -21,8 +21,8 @@ func (cat Catalog) Rights() (*rights.State, rights.OID) {
 }
 
 // RightsAs returns the roles as an unauthenticated client sees them. Such a client acts as the first superuser. If no
-// role has the user name that it gave, that superuser is shown under this name, because tools look up the role of
-// current_user.
+// role has the user name that the client gave, that superuser is shown under this name, because tools look up the role
+// of current_user.
 func RightsAs(s *rights.State, user string) *rights.State {
 	if _, exists := s.ByName(user); exists {
 		return s
@@ -52,8 +52,8 @@ func (cat Catalog) ownerName(owner rights.OID) Value {
 	return text(name)
 }
 
-// roleRecord returns the columns that pg_authid, pg_roles and similar relations share. Some of those relations use the
-// prefix use instead of rol.
+// roleRecord returns the columns that pg_authid, pg_roles and similar relations share. In some of those relations, the
+// column names begin with "use" instead of "rol".
 func roleRecord(r *rights.Role, password string) record {
 	has := func(a rights.Attributes) Value { return datum.Bool(r.Has(a)) }
 	rec := record{
@@ -93,7 +93,8 @@ func listRoles(cat Catalog) []record  { return listEachRole(cat, 0, noPassword) 
 func listShadow(cat Catalog) []record { return listEachRole(cat, rights.Login, verifierFor) }
 func listUsers(cat Catalog) []record  { return listEachRole(cat, rights.Login, noPassword) }
 
-// listEachRole lists the roles with some attributes. password returns the text for the password column.
+// listEachRole lists the roles that have the given attributes. The function password returns the text for the password
+// column.
 func listEachRole(cat Catalog, which rights.Attributes, password func(readsAll bool, r *rights.Role) string) (list []record) {
 	s, as := cat.Rights()
 	actor, ok := s.Actor(as)
@@ -197,7 +198,7 @@ func accessTo(d *relation.Desc) rights.Access {
 	}}
 }
 
-// ACLItem finds what the text of an item means; ok is false if it is none.
+// ACLItem parses the text of an item of an access control list. ok is false if the text is not a valid item.
 func (cat Catalog) ACLItem(text string) (item rights.Item, ok bool) {
 	s, _ := cat.Rights()
 	return s.ParseItem(text)

@@ -16,14 +16,14 @@ func listNamespaces(cat Catalog) []record {
 		}
 		access := cat.schemaAccess(s.name)
 		if s.name == "pg_catalog" && cat.exports() {
-			access.ACL = nil // or the dump would grant it again
+			access.ACL = nil // otherwise the dump would contain a GRANT on pg_catalog
 		}
 		list = append(list, record{"oid": oidValue(s.oid), "nspname": text(s.name), "nspowner": oidValue(OID(access.Owner)), "nspacl": cat.ACL(access.ACL)})
 	}
 	return list
 }
 
-// classes are the rows of pg_class: streams are followed by their sequences and indexes.
+// classes returns the relations that pg_class lists. Each stream is followed by its sequence and its indexes.
 func (cat Catalog) classes() []*relation.Desc {
 	var list []*relation.Desc
 	for _, d := range cat.relations() {

@@ -47,8 +47,8 @@ func (c *ScanCounts) begin(oid OID) any {
 	return count
 }
 
-// CountScan counts a scan of a stream for each index that it uses, or else for the stream. ordering is the index of
-// spec.Cutoff, or nil.
+// CountScan counts a scan of a stream. The scan counts once for each index that it uses, or as a sequential scan if it
+// uses none. The parameter ordering is the index that spec.Cutoff uses, or nil.
 func (cat Catalog) CountScan(d *relation.Desc, spec *relation.ScanSpec, ordering *relation.Index) {
 	s, ok := cat.Session.(SessionStreams)
 	if !ok || d.EntryID < 0 {
@@ -78,7 +78,8 @@ func (cat Catalog) CountScan(d *relation.Desc, spec *relation.ScanSpec, ordering
 	}
 }
 
-// CountSeek counts a read that goes by entry_id or by the key without a ScanSpec: a page, or the count of a range.
+// CountSeek counts a read that has no ScanSpec, and finds its entries by entry_id or by the key. Such a read fetches a
+// page, or counts the entries of a range.
 func (cat Catalog) CountSeek(d *relation.Desc, byKey bool) {
 	index := d.OID | indexBit
 	if byKey {
@@ -89,8 +90,8 @@ func (cat Catalog) CountSeek(d *relation.Desc, byKey bool) {
 	}
 }
 
-// wholeIndex returns the OID under which the catalogs show the index that part belongs to. That is the OID of the key
-// for a derived index, and otherwise the OID of the index's first column.
+// wholeIndex returns the OID under which the catalogs show an index, given the relation.Index of one of its columns.
+// That is the OID of the key for a derived index, and otherwise the OID of the index's first column.
 func wholeIndex(d *relation.Desc, part *relation.Index) OID {
 	if part.IsDerived() {
 		return d.OID | indexBit | keyBit

@@ -79,9 +79,9 @@ type SessionObjects interface {
 // SessionStreams may be implemented by a Session whose node has statistics and options of streams, for the catalogs.
 type SessionStreams interface {
 	ScanCounts() *ScanCounts
-	// TempTotals is temp_files and temp_bytes of the node, since its start.
+	// TempTotals returns the node's values of temp_files and temp_bytes, counted since the node started.
 	TempTotals() (files, bytes int64)
-	// MustBeSuperuser returns the error of a function for superusers, unless the current role is a superuser.
+	// MustBeSuperuser returns an error unless the current role is a superuser. The error names the given function.
 	MustBeSuperuser(function string) error
 	// StreamOptions is pg_class.reloptions; nil if the stream has none.
 	StreamOptions(stream OID) []string

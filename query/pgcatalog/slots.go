@@ -10,7 +10,8 @@ import (
 
 // SessionSlots may be implemented by a Session that has replication slots. Positions are those of type pg_lsn.
 type SessionSlots interface {
-	// CheckPublications returns an error if the client is a subscriber, and cannot subscribe to these.
+	// CheckPublications returns an error if the client is a subscriber, and cannot subscribe to the named
+	// publications.
 	CheckPublications(ctx context.Context, names []string) error
 	Slots(context.Context) ([]Slot, error)
 	Senders(context.Context) ([]Sender, error)
@@ -38,7 +39,7 @@ type Sender struct {
 	Progress          *SenderProgress // nil if the role may not see it
 }
 
-// SenderProgress is how far a subscriber has come. What it has not reported is zero.
+// SenderProgress is how far a subscriber has come. A position that the subscriber has not reported is zero.
 type SenderProgress struct {
 	Client                          string
 	Started, RepliedAt              time.Time
@@ -49,7 +50,8 @@ type SenderProgress struct {
 // CurrentLSN is the result of pg_current_wal_lsn().
 type CurrentLSN struct {
 	End uint64 // the exact position, which is the end of one slot's stream
-	// the value that the client sees: slightly below End, so that slots recognize it. See logical.LSN.Vague.
+	// Shown is the value that the client sees. It is slightly below End, so that slots can recognize it: see
+	// logical.LSN.Vague.
 	Shown uint64
 }
 
@@ -63,15 +65,15 @@ type ChangesRequest struct {
 	Confirm bool     // the slot moves past the changes
 }
 
-// Change is a row of those functions.
+// Change is a row that pg_logical_slot_get_changes or one of its relatives returns.
 type Change struct {
 	LSN  uint64
 	XID  uint32
 	Data string
 }
 
-// slotRelation returns pg_replication_slots or pg_stat_replication, and otherwise nil. They ask other nodes, so unlike a
-// lister they can fail.
+// slotRelation returns the relation for pg_replication_slots or pg_stat_replication, and nil for any other desc. These
+// two relations ask other nodes, so unlike a lister they can fail.
 func (cat Catalog) slotRelation(desc *relation.Desc) relation.Relation {
 	switch s, ok := cat.Session.(SessionSlots); {
 	case ok && desc.Name == "pg_replication_slots":

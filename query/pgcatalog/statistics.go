@@ -49,7 +49,7 @@ func noCounts(cat Catalog, relation string) record {
 	return rec
 }
 
-// listDatabaseStats has the number of sessions, and of appended entries.
+// listDatabaseStats lists pg_stat_database, with the number of sessions and the number of appended entries.
 func listDatabaseStats(cat Catalog) []record {
 	appended := int64(0)
 	for _, row := range cat.rowsOf("streams") {
@@ -59,7 +59,7 @@ func listDatabaseStats(cat Catalog) []record {
 	for i, db := range listDatabases(cat) {
 		rec := noCounts(cat, "pg_stat_database")
 		rec["datid"], rec["datname"] = db["oid"], db["datname"]
-		if i == 0 { // the others are clusters with sessions and entries of their own
+		if i == 0 { // each later database is another cluster, which has its own sessions and entries
 			cat.setSinceReset(rec)
 			rec["tup_inserted"], rec["numbackends"] = datum.Int(appended), datum.Int(int64(len(cat.rowsOf("sessions"))))
 		}
@@ -85,8 +85,8 @@ func listEncryption(cat Catalog) []record {
 	return list
 }
 
-// tableStats lists the streams in a relation of statistics of tables. It has the number of entries,
-// for tools that look there for the size of a table.
+// tableStats returns a lister that shows the streams in a statistics view of tables. It fills in the number of
+// entries, because tools look there for the size of a table.
 func tableStats(relation string) lister {
 	return func(cat Catalog) []record {
 		var list []record
@@ -110,7 +110,7 @@ func tableStats(relation string) lister {
 	}
 }
 
-// indexStats lists the indexes of all streams in a relation of statistics of indexes.
+// indexStats returns a lister that shows the indexes of all streams in a statistics view of indexes.
 func indexStats(relation string) lister {
 	return func(cat Catalog) []record {
 		var list []record

@@ -39,7 +39,7 @@ func (cat Catalog) ResetStatistics() error {
 	return nil
 }
 
-// lastReset returns nil if there was none.
+// lastReset returns the last call of pg_stat_reset, or nil if there was none.
 func (cat Catalog) lastReset() *statisticsReset {
 	if s, ok := cat.Session.(SessionStreams); ok {
 		return s.ScanCounts().reset.Load()

@@ -11,8 +11,9 @@ import (
 )
 
 // pg_catalog and information_schema have the columns of PostgreSQL 15. Relations about objects that exist in WALLE are
-// filled from the resolver, the session and package pgdata. All other relations are empty. For triggers and rules,
-// that is accurate. For statistics that WALLE does not keep, it lets a tool show nothing instead of failing.
+// filled from the resolver, the session and package pgdata. All other relations are empty. For triggers and rules, an
+// empty relation is accurate. For statistics that WALLE does not keep, an empty relation lets a tool show nothing
+// instead of failing.
 
 // systemSchemas are the schemas and their OIDs.
 var systemSchemas = []struct {
@@ -96,7 +97,8 @@ func layOut(d *relation.Desc, list []record, wanted []bool) (rows [][]Value) {
 	return rows
 }
 
-// rowOf lays a record out in the order of the columns. Those that are not wanted stay null; nil wants all.
+// rowOf converts a record to a row, in the order of the relation's columns. A column that is not marked in wanted
+// stays null. If wanted is nil, all columns are filled in.
 func rowOf(d *relation.Desc, rec record, wanted []bool) []Value {
 	row := make([]Value, len(d.Columns))
 	for i := range d.Columns {
@@ -165,8 +167,8 @@ func (cat Catalog) RelationByOID(oid OID) *relation.Desc {
 	return rel.Desc()
 }
 
-// Visible says whether the bare name finds this relation in its own schema. An alias in public does not count, or
-// tools would list it among the streams.
+// Visible reports whether the relation's schema is on the search path, and its bare name finds the relation. Being
+// reachable through an alias in public does not count, or tools would list the relation among the streams.
 func (cat Catalog) Visible(d *relation.Desc) bool {
 	if d.Kind == relation.KindIndex || d.Kind == relation.KindSequence {
 		return slices.Contains(cat.SearchPath(), d.Schema)

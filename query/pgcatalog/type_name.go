@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// Type resolves a type in the tree and its modifier.
+// Type resolves a type name of the parse tree to a type and its modifier.
 func (cat Catalog) Type(n *pg_query.TypeName) (t OID, typmod int32, err error) {
 	names := syntax.Names(n.Names)
 	if n.PctType || n.Setof {

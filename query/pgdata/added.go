@@ -1,6 +1,7 @@
 package pgdata
 
-// addProcs lets calls find the functions that PostgreSQL 15 lacks. They have no rows in pg_proc.
+// addProcs adds the functions that PostgreSQL 15 lacks, so that calls can find them. These functions have no rows in
+// pg_proc.
 func (c *Catalog) addProcs() {
 	add := func(name string, volatility byte, result string, args ...string) {
 		p := &Proc{Name: name, Kind: 'f', Strict: true, Volatile: volatility, Result: c.typeByName[result].OID}

@@ -45,7 +45,7 @@ type Proc struct {
 	Result    uint32
 	Args      []uint32
 	Defaults  []string // the expressions of the last arguments that may be left out
-	AllArgs   []uint32 // with those of OUT parameters, nil if there are none
+	AllArgs   []uint32 // the types of all parameters, including OUT; nil without OUT parameters
 	ArgModes  string
 	ArgNames  []string
 	Src       string // the name of the C function, if it is one of PostgreSQL's own
@@ -75,7 +75,7 @@ type Cast struct {
 	Args    int
 }
 
-// TypeCatalog is the types alone, which is all that a command needs to read values.
+// TypeCatalog holds only the types, which is all that a command needs to read values.
 type TypeCatalog struct {
 	Types []Type
 
@@ -89,7 +89,7 @@ var LoadTypes = sync.OnceValue(loadTypes)
 func (c *TypeCatalog) TypeByOID(oid uint32) *Type   { return c.typeByOID[oid] }
 func (c *TypeCatalog) TypeByName(name string) *Type { return c.typeByName[name] }
 
-// Catalog is everything, indexed.
+// Catalog holds the types, functions, operators and casts, indexed for lookups.
 type Catalog struct {
 	*TypeCatalog
 	Procs     []Proc
@@ -192,7 +192,8 @@ func (c *Catalog) loadProcs() {
 	}
 }
 
-// resetStatements is the function of the extension pg_stat_statements, which is built in here, and not in the dump.
+// resetStatements returns the function pg_stat_statements_reset. Its extension is built into WALLE, but is not part of
+// the dump.
 func resetStatements() Proc {
 	const name, oid, bigint, void = "pg_stat_statements_reset", 26, 20, 2278
 	return Proc{OID: 15000, Name: name, Src: name, Signature: name + "(oid,oid,int8)", Kind: 'f', Strict: true, Volatile: 'v',

@@ -17,7 +17,7 @@ type Relation struct {
 	Columns []RelationColumn
 }
 
-// RelationColumn is a column; domains stand as their base types.
+// RelationColumn is a column of a Relation. A column whose type is a domain has the domain's base type here.
 type RelationColumn struct {
 	Name    string
 	Type    uint32

@@ -18,7 +18,7 @@ type TableRow struct {
 	Fields  []string
 }
 
-// TableNames lists the tables of pg_catalog that say what is built in.
+// TableNames lists the tables of pg_catalog that describe built-in objects.
 func TableNames() []string {
 	files, err := tables.ReadDir("tables")
 	if err != nil {
@@ -31,7 +31,7 @@ func TableNames() []string {
 	return names
 }
 
-// Table lists the rows of one of them, as they are in a new database.
+// Table lists the rows of one of the tables in TableNames, as they are in a new database.
 func Table(name string) iter.Seq[TableRow] {
 	data, err := tables.ReadFile("tables/" + name + ".tsv")
 	if err != nil {

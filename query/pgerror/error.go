@@ -33,7 +33,7 @@ type Error struct {
 	Context  string // where it happened, such as the line of a COPY's input
 	Position int    // 1-based character of the statement, 0 if unknown
 
-	// What the error is about, as far as a client can act on it.
+	// These fields name the objects that the error is about, so that a client can act on them.
 	Schema, Table, Column, Constraint string
 	// Facts are name=value pairs for programs. See WithFact.
 	Facts string
@@ -77,8 +77,8 @@ func (e *Error) Printable() *Error {
 	return &out
 }
 
-// At sets the error's position from a byte offset of the parser, unless it has one. The parser gives 0 both for the
-// start of the text and for an unknown place, so an error at the very start has no position.
+// At sets the error's position from a byte offset of the parser, unless the error already has a position. The parser
+// gives 0 both for the start of the text and for an unknown place, so an error at the very start has no position.
 func (e *Error) At(location int32) *Error {
 	if e.Position == 0 && location > 0 {
 		e.Position = int(location) + 1

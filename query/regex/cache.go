@@ -92,7 +92,7 @@ func (c *cache) state(a *automaton, places []int32, last kind, matched bool) *st
 	return st
 }
 
-// knownLetter returns the letter of a character, or 0 if that has not been met.
+// knownLetter returns the letter of a character, or 0 if the cache has not seen the character yet.
 func (c *cache) knownLetter(r rune) int32 {
 	if uint32(r) < utf8.RuneSelf {
 		return c.ascii[r]
@@ -100,7 +100,7 @@ func (c *cache) knownLetter(r rune) int32 {
 	return c.others[r]
 }
 
-// newLetter finds out the letter of a character that has not been met.
+// newLetter computes the letter of a character that the cache has not seen yet.
 func (c *cache) newLetter(r rune) int32 {
 	c.buf = append(append(c.buf[:0], byte(c.kindOf(r))), make([]byte, len(c.sets)/8+1)...)
 	for i := range c.sets {
@@ -131,7 +131,7 @@ func (st *state) known(letter int32) *state {
 	return nil
 }
 
-// step computes the state that a letter leads to, and notes it in from.
+// step computes the state that a letter leads to, and records the transition in the source state.
 func (c *cache) step(a *automaton, from *state, letter int32) *state {
 	traits := c.traits[letter]
 	before, after := from.last, kind(traits[0])

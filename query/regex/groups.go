@@ -15,8 +15,8 @@ func (s *search) setBounds(start, end int, groups bool) {
 	}
 }
 
-// divide finds the bounds of the groups in n, given that n matches the text between from and to. It follows
-// PostgreSQL's rules, and reads that text at most three times for each part of the pattern.
+// divide finds the bounds of the groups in n, given that n matches text[from:to]. It follows PostgreSQL's rules, and
+// reads that text at most three times for each part of the pattern.
 func (s *search) divide(n *node, from, to int) {
 	if !n.captures || from == nowhere || to == nowhere || !s.spend(tryCost) {
 		return
@@ -94,7 +94,8 @@ func (s *search) lastRound(n *node, from, to int) int {
 	case from == to || n.max == 1:
 		return from
 	}
-	// Each round in turn takes what the part prefers, but at least a character.
+	// Each round in turn takes the longest or the shortest text, as the repeated part prefers, but at least one
+	// character.
 	for round := int32(1); ; round++ {
 		if round == 1 || n.max != unbounded {
 			s.rounds.reset(from)
@@ -112,7 +113,8 @@ func (s *search) lastRound(n *node, from, to int) int {
 	}
 }
 
-// cut returns the preferred end of a match that starts at from, among the marked cuts.
+// cut returns the preferred end of a match that starts at the given position. The end must be one of the positions
+// that are marked as cuts.
 func (s *search) cut(t task, from, to int, prefers greed, tried *marks) int {
 	end, _ := s.scan(s.automaton(t), from, to, prefers, &s.cuts, tried)
 	return end

@@ -21,7 +21,8 @@ type reservation struct {
 	bytes int64
 }
 
-// reserve fails if the node has no room for so many bytes. Ordinary patterns ask for nothing, and so never fail.
+// reserve fails if the node has no room for the given number of bytes. A pattern of ordinary size reserves nothing,
+// and so never fails.
 func reserve(host Host, bytes int) (reservation, error) {
 	if bytes < 1<<20 {
 		return reservation{}, nil

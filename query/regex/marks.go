@@ -2,7 +2,7 @@ package regex
 
 import "math/bits"
 
-// marks is a set of positions, from a first one on.
+// marks is a set of positions in a text. It can hold only positions at or after a given first position.
 type marks struct {
 	first int
 	words []uint64
@@ -10,7 +10,7 @@ type marks struct {
 
 func (m *marks) reset(first int) { m.first, m.words = first, m.words[:0] }
 
-// add reports whether the position is new.
+// add adds a position to the set, and reports whether it is new.
 func (m *marks) add(pos int) bool {
 	i := uint(pos - m.first)
 	if missing := int(i/64) + 1 - len(m.words); missing > 0 {
@@ -32,7 +32,7 @@ func (m *marks) remove(pos int) {
 	}
 }
 
-// from returns the first position in the set that is at least pos, or nowhere.
+// The method from returns the first position in the set that is at least pos, or the constant nowhere.
 func (m *marks) from(pos int) int {
 	for i := pos - m.first; i/64 < len(m.words); i = (i | 63) + 1 {
 		if rest := m.words[i/64] >> (i % 64); rest != 0 {

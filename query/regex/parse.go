@@ -55,7 +55,7 @@ func (p *parser) take(prefix string) (ok bool) {
 	return ok
 }
 
-// takeAny reads up to most characters that belong to an ASCII alphabet.
+// takeAny reads characters that belong to an ASCII alphabet. The parameter most limits their number.
 func (p *parser) takeAny(alphabet string, most int) (taken string) {
 	n := 0
 	for n < min(most, len(p.rest)) && strings.IndexByte(alphabet, p.rest[n]) >= 0 {
@@ -264,7 +264,7 @@ func (p *parser) newChar(set charSet) *node {
 	return &node{op: char, number: len(p.sets) - 1, width: 1, size: 1}
 }
 
-// character returns the node for an ordinary character. All its uses share one.
+// character returns the node for an ordinary character. All occurrences of the character share one node.
 func (p *parser) character(r rune) *node {
 	n := p.literals[r]
 	if n == nil {

@@ -18,7 +18,7 @@ type Pattern struct {
 
 	seesLines, seesWords bool   // the pattern has an anchor that depends on newlines, or on word characters
 	anchored             bool   // a match can start only where the text does
-	prefix               string // with which every match starts
+	prefix               string // the literal text with which every match starts
 }
 
 // options are what the flags say.

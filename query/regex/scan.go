@@ -8,8 +8,8 @@ import (
 // minStride is the least number of bytes between two checkpoints of a scan.
 const minStride = 256
 
-// scan runs an automaton forward from from, at most up to to. It returns the end of the longest or shortest match, and
-// the position at which it stopped reading. If ends is not nil, a match must end at one of those positions.
+// scan runs an automaton forward over text[from:to]. It returns the end of the longest or shortest match, and the
+// position at which it stopped reading. If the set ends is not nil, a match must end at one of its positions.
 //
 // To be sure of the longest match, a scan may read far beyond it, and the next scan would read the same text again.
 // The pattern a|a.*b would thus take quadratic time on a text of a's. To prevent that, consecutive scans share the set
@@ -17,7 +17,8 @@ const minStride = 256
 // continued from those places without finding a match.
 func (s *search) scan(a *automaton, from, to int, prefers greed, ends, tried *marks) (end, stop int) {
 	c, text := s.cache, s.text
-	// So that tried has one bit for each place at each checkpoint.
+	// The stride is at least the number of places, so that the set tried has one bit for each place at each
+	// checkpoint.
 	stride := max(minStride, 1<<bits.Len(uint(len(a.places))))
 	before, _ := s.charBefore(from)
 	st, checkpoint := c.start(a, s.kindOf(before)), (from|(stride-1))+1
@@ -51,7 +52,7 @@ func (s *search) scan(a *automaton, from, to int, prefers greed, ends, tried *ma
 	}
 }
 
-// addPlaces reports whether any place of a state is new at a checkpoint.
+// addPlaces records the places of a state at a checkpoint, and reports whether any of them is new there.
 func addPlaces(tried *marks, checkpoint int, st *state) (isNew bool) {
 	for _, place := range st.places {
 		isNew = tried.add(checkpoint+int(place)) || isNew
@@ -59,7 +60,7 @@ func addPlaces(tried *marks, checkpoint int, st *state) (isNew bool) {
 	return isNew
 }
 
-// markStarts runs an automaton backward from to, at most to from. It marks each position at which a match starts.
+// markStarts runs an automaton backward over text[from:to]. It marks each position at which a match starts.
 func (s *search) markStarts(t task, from, to int, starts *marks) {
 	c, text := s.cache, s.text
 	a := c.automaton(t)
@@ -89,8 +90,8 @@ func (s *search) markStarts(t task, from, to int, starts *marks) {
 	}
 }
 
-// read returns the state that a character leads to, and computes it if the cache lacks it. After an interruption, that
-// is a state without places.
+// read returns the state that a character leads to, and computes that state if the cache lacks it. After an
+// interruption, read returns a state without places.
 func (s *search) read(a *automaton, st *state, r rune) *state {
 	c := s.cache
 	letter := c.knownLetter(r)

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// nowhere is the position of what was not found.
+// The constant nowhere is the position that a search returns if it finds nothing.
 const nowhere = -1
 
 // A search finds the matches in one text, from left to right.
@@ -18,8 +18,8 @@ type search struct {
 	work     int // steps since the host was asked
 	err      error
 
-	// A search tries one start position after the other. wasted counts the steps of failed tries. Once it exceeds the
-	// remaining length of the text, the search marks all real starts in one backward pass.
+	// A search tries one start position after the other. The field wasted counts the steps of failed tries. Once that
+	// count exceeds the remaining length of the text, the search marks all real starts in one backward pass.
 	wasted int
 	marked bool
 
@@ -102,8 +102,8 @@ func (s *search) nextStart(pos int) int {
 	return pos + skipped
 }
 
-// behind returns the position after the character at pos. At the end of the text, the result exceeds the text's
-// length.
+// The method behind returns the position after the character at pos. At the end of the text, the result exceeds the
+// text's length.
 func (s *search) behind(pos int) int {
 	_, width := s.charAt(pos)
 	return pos + width

@@ -26,10 +26,10 @@ const unbounded = -1
 // A node is a parsed pattern, or a part of one. It never changes.
 type node struct {
 	op       operator
-	anchor   rune // the letter of its escape, or ^ and $ for those of a line
+	anchor   rune // the letter of the anchor's escape, or ^ or $ for the edges of a line
 	parts    []*node
 	min, max int
-	number   int    // of a group, or the index of a char's set
+	number   int    // the number of a group, or the index of a char's set
 	literal  string // the character with which every match starts, if that is known
 
 	prefers  greed // the preference of its own quantifier, or else of the first part that has one

@@ -9,10 +9,10 @@ type workspace struct {
 	caches map[string]*cache
 	bytes  int // roughly, without the cache that is in use
 
-	starts marks // of matches
-	tried  marks // by the scans for matches
+	starts marks // the positions at which matches start
+	tried  marks // the places that the scans for matches have tried
 	cuts   marks // where a match may be divided
-	rounds marks // tried by the scans for the rounds of a repeat
+	rounds marks // the places that the scans for the rounds of a repeat have tried
 }
 
 const workspaceBytes = 4 << 20

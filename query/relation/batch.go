@@ -10,9 +10,10 @@ import (
 // Batched is implemented by Rows that can return many rows for one call. Most of the time of a simple query otherwise
 // goes into passing each row from one step to the next.
 type Batched interface {
-	// Batch returns up to most of the rows that Next would return. It never waits and never fails. In those cases it
-	// returns no rows, and the next call of Next waits or fails. The rows are valid until the next call of Batch, Next
-	// or Close. After Batch, Row is invalid until the next call of Next. The caller may reorder the list.
+	// Batch returns the next rows that Next would return. The parameter most limits their number. Batch never waits
+	// and never fails: it returns no rows instead, and the next call of Next waits or fails. The rows are valid until
+	// the next call of Batch, Next or Close. After Batch, Row is invalid until the next call of Next. The caller may
+	// reorder the list.
 	Batch(ctx context.Context, most int) [][]datum.Value
 }
 
@@ -24,7 +25,7 @@ func BatchOf(ctx context.Context, rows Rows, most int) [][]datum.Value {
 	return nil
 }
 
-// BatchBuffer is the memory of batches. It grows with them, so a short scan needs little.
+// BatchBuffer is the memory for batches. It grows with the size of the batches, so a short scan needs little memory.
 type BatchBuffer struct{ rows [][]datum.Value }
 
 // batchValues limits a batch to 24 KiB, so that it fits into a processor's L1 cache.

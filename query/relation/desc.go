@@ -18,7 +18,7 @@ type Column struct {
 	Modifier int32
 	Default  string // as SQL; "" if there is none
 	Computed bool   // Default is evaluated for each row
-	Internal bool   // no * includes it, not even that of a tail
+	Internal bool   // no * includes the column, not even the * of a tail
 	Added    bool   // ADD COLUMN has made it, so older rows lack it
 	Comment  string
 }
@@ -55,14 +55,15 @@ type Desc struct {
 	Method     string        // of an index, as in pg_am
 	Comment    string        // of a stream or an index
 	Shared     bool          // a stream that takes appends from every session
-	// ByName says that the first column is a text, and that every scan returns the rows in its order.
+	// ByName says that the first column is a text, and that every scan returns the rows in the order of that column.
 	ByName bool
 
 	// Hidden is the number of leading Columns that a query must name to get them, like PostgreSQL's ctid: entry_id, term,
 	// appended_at, and any version. It is 0 unless the stream is a table.
 	Hidden int
-	// Exposed is the number of hidden columns, counted from the last one, that this client sees anyway. It sees them
-	// in the catalogs, and in * wherever they do not change which rows a query returns.
+	// Exposed is the number of hidden columns, counted from the last one, that this client sees anyway. The client
+	// sees these columns in the catalogs. It also sees them in *, wherever they do not change which rows a query
+	// returns.
 	Exposed int
 	Counter *Counter // of a table; nil if it has none
 	Checks  []Check  // of a stream
@@ -83,7 +84,8 @@ type FurtherKey struct {
 	Comment string
 }
 
-// Comments yields the comments on d by the attnum of their column, which is 0 for d itself.
+// Comments yields the comments on d and on its columns, each with the attnum of its column. The comment on d itself
+// has attnum 0.
 func (d *Desc) Comments() iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
 		if d.Comment != "" && !yield(0, d.Comment) {
@@ -133,7 +135,7 @@ func (d *Desc) IsTable() bool { return d.Hidden > 0 }
 // Unlisted returns the number of leading Columns that the client finds neither in the catalogs nor in *.
 func (d *Desc) Unlisted() int { return d.Hidden - d.Exposed }
 
-// IsListedAsTable is IsTable, unless the client sees tables as streams.
+// IsListedAsTable is like IsTable, but returns false if the client sees tables as streams.
 func (d *Desc) IsListedAsTable() bool { return d.Unlisted() > 0 }
 
 // IsDeclared reports whether the stream's owner has declared a column. It returns false for a lone column data bytea

@@ -16,15 +16,17 @@ type Index struct {
 	Comment      string
 	IndexedValue
 
-	// Hashes says that the index finds equal values, and Ranks that it finds ranges. Sorted says that it finds ranges
-	// even if the values are scattered along the log, and that it can list its lowest and highest values.
+	// Hashes says that the index finds equal values, and Ranks says that it finds ranges. Sorted says that it finds
+	// ranges even if the values are scattered along the log, and that it can list its lowest and highest values.
 	Hashes, Ranks, Sorted bool
 	Fingerprint           uint64
-	// Invalid is why its expressions do not fit the stream's columns any more, or nil. An invalid index finds nothing.
+	// Invalid is the reason why the index's expressions no longer fit the stream's columns, or nil. An invalid index
+	// finds nothing.
 	Invalid error
 }
 
-// IsDerived reports whether the index serves the ranges of Desc.Key, whose name it has. The catalogs show only the key.
+// IsDerived reports whether the index was created automatically, to find ranges of Desc.Key. Such an index has the
+// key's name, and the catalogs show only the key.
 func (x *Index) IsDerived() bool { return x.ID == 0 }
 
 // CreatedIndexes returns the indexes without the derived one, which comes last.
@@ -79,7 +81,8 @@ type First struct {
 // Reach is a range of an index's values, from the start of an order up to a limit. It is an interface because the
 // index stores only a part of each value, and so cannot return the limit as a value.
 type Reach interface {
-	// Has reports whether a value, which may be null, is within the limit. All values before it in the order then are too.
+	// Has reports whether a value, which may be null, is within the limit. If it is, so are all values that precede it
+	// in the order.
 	Has(datum.Value) bool
 }
 

@@ -10,8 +10,9 @@ import "github.com/walle-log/walle/query/datum"
 //	attnum                       -7    -8           -9      -10   1     2
 //	attnum, all Exposed           1     2            3        4   5     6
 //
-// The last line cannot become like the second. Package client remembers the attnums that one node has told it, and takes
-// other attnums from the next node for a dropped column.
+// A client that sees all hidden columns must keep getting the attnums of the last line. Package client remembers the
+// attnums that one node has told it. If the next node reported different attnums, the client would conclude that a
+// column was dropped.
 
 // Number returns the number, from 1, of the column at an index of Columns. A column keeps its number when other
 // columns are dropped.
@@ -37,7 +38,8 @@ func (d *Desc) AttnumOf(number int) int {
 // Attnum returns the attnum of the column at an index of Columns.
 func (d *Desc) Attnum(index int) int { return d.AttnumOf(d.Number(index)) }
 
-// Origin says which column of a relation a column of a result is. It is zero for any other expression.
+// Origin identifies the relation's column that a result column comes from. It is zero if the result column is any
+// other expression.
 type Origin struct {
 	TableOID datum.OID
 	Number   int16

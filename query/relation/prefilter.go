@@ -18,7 +18,7 @@ type Prefilter struct {
 	Test   func(datum.Value) bool // for PrefilterTest; any goroutine may call it
 }
 
-// PrefilterKind says what of a column is compared.
+// PrefilterKind says which property of a column's value is compared.
 type PrefilterKind uint8
 
 const (

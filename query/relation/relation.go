@@ -15,9 +15,9 @@ type Resolver interface {
 	Relation(schema, name string) (rel Relation, ok bool)
 	// Relations lists everything that Relation would find.
 	Relations() []Relation
-	// RelationByOID returns the one of them that has an OID; ok is false if there is none.
+	// RelationByOID returns the relation that has the given OID; ok is false if there is none.
 	RelationByOID(oid datum.OID) (rel Relation, ok bool)
-	// Find returns the relations that have one of the given OIDs or names, or that have an Index with one.
+	// Find returns the relations that have one of the given OIDs or names, or whose Index has one of them.
 	Find(oids []datum.OID, names []string) []Relation
 	// Databases lists the clusters of the deployment, for pg_database.
 	Databases() []string
@@ -38,12 +38,14 @@ type Relation interface {
 
 // Snapshot keeps relations from changing during one execution of a statement.
 type Snapshot interface {
-	// View returns what is to be read in place of rel. It is Indexed and RangeStats if rel is.
+	// View returns the relation that the statement must read in place of rel. The view implements Indexed and
+	// RangeStats if rel does.
 	View(rel Relation) Relation
-	// Pinned is like View, but the result does not grow in a statement with a tail. A tail of the result that has no
-	// first entry begins right after the pinned entries.
+	// Pinned is like View, but the result does not grow in a statement with a tail. If a tail follows the result and
+	// names no first entry, it begins right after the pinned entries.
 	Pinned(rel Relation) Relation
-	// Add pins a relation that was not known when the statement began, unless the snapshot has it.
+	// Add pins a relation that was not known when the statement began, unless the snapshot already includes the
+	// relation.
 	Add(ctx context.Context, rel Relation) error
 	// TailPages increases whenever a tail reads a page of entries. While it stays the same, there is no need to read a
 	// View again.
@@ -73,13 +75,15 @@ type RangeStats interface {
 type Log interface {
 	// MaySkip reports whether a scan may leave out entries that its reader would drop anyway.
 	MaySkip(ctx context.Context, spec ScanSpec) bool
-	// EntriesDuring returns the ids within entries whose appended_at may be among times. It must follow a CountRange.
+	// EntriesDuring returns the ids, within the given span of entries, whose appended_at may lie in one of the given
+	// times. The caller must have called CountRange before.
 	EntriesDuring(ctx context.Context, entries Span, times Spans) (Spans, error)
 	// Candidates estimates how many entries a scan of some spans would read. It does not count as a read.
 	Candidates(ctx context.Context, spec ScanSpec, spans []Span) int64
-	// Reach guesses how far the first rows of such a scan reach. It returns nil unless that spares most of the scan.
+	// Reach guesses the range of index values in which the first rows of a scan lie. It returns nil unless reading
+	// only that range would avoid most of the scan.
 	Reach(ctx context.Context, spec ScanSpec, spans []Span, first First) Reach
-	// EntrySize estimates the bytes of an entry. It does not count as a read either.
+	// EntrySize estimates the size of an entry in bytes. It does not count as a read.
 	EntrySize(ctx context.Context) int
 }
 
@@ -87,14 +91,15 @@ type Log interface {
 // CountRange leaves those out.
 type Pending interface {
 	// CountPending counts the uncommitted rows that a scan would return. Min and Max are 0 unless those rows have got
-	// their ids since the snapshot was taken. It must follow a CountRange.
+	// their ids since the snapshot was taken. The caller must have called CountRange before.
 	CountPending(ctx context.Context, spec ScanSpec) (RangeCount, error)
 }
 
 // Rising is implemented by the view of a stream whose indexes can show that a value rises along the log.
 type Rising interface {
-	// MaybeLatest returns the first of the last count entries, if those have the greatest values of an index with ranks, in
-	// rising order and without ties. With noNulls, no entry may have a null either. It does not count as a read.
+	// MaybeLatest examines the last count entries of the stream. If they have the greatest values of an index with
+	// ranks, in rising order and without ties, it returns the id of the first of them. If noNulls is true, it also
+	// requires that no entry has a null. It does not count as a read.
 	MaybeLatest(ctx context.Context, x *Index, count int, noNulls bool) (first int64, ok bool)
 }
 
@@ -103,14 +108,15 @@ type Verifier interface {
 	// Verified returns a relation with the results of the check. Each row describes a run of entries, and no run
 	// crosses a multiple of border.
 	Verified(border int64) Relation
-	// VerifiedArchive is the same for the archived entries, with a run for each object: walle.verify_archive().
+	// VerifiedArchive is like Verified, but checks the archived entries, for walle.verify_archive(). Each object of
+	// the archive is one run.
 	VerifiedArchive() Relation
 }
 
 // Archive is implemented by a relation that can be exported with all its stored data, for walle.backup().
 type Archive interface {
-	// Backup returns a relation with the rows from entry first on, in the given backup format. If local is true, it
-	// omits the rows that exist only in the archive.
+	// Backup returns a relation with the rows of all entries whose id is at least first, in the given backup format.
+	// If local is true, it omits the rows that exist only in the archive.
 	Backup(first, format int64, local bool) Relation
 }
 

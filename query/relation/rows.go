@@ -43,8 +43,8 @@ func (r *memoryRows) Close() error       { r.rows = nil; return nil }
 
 // Skipper is implemented by Rows that can pass over rows without reading them.
 type Skipper interface {
-	// Skip passes over up to n rows after the current one, and returns how many. It is called only when Next has just
-	// returned true.
+	// Skip passes over up to n rows after the current one, and returns how many it has skipped. It is called only when
+	// Next has just returned true.
 	Skip(n int64) int64
 }
 

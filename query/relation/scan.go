@@ -34,20 +34,20 @@ type ScanSpec struct {
 	AppendedAt Span
 	// Descending reverses the order of entry_id.
 	Descending bool
-	// Arrange sorts the Pending rows, and returns how many of them come before the committed ones. If it is nil, they
-	// continue the log.
+	// Arrange sorts the Pending rows, and returns how many of them come before the committed rows. If Arrange is nil,
+	// the pending rows follow the end of the log.
 	Arrange func(pending [][]datum.Value) (before int)
-	// Limit is the number of rows after which the reader will stop, 0 if unknown. It is a hint: rows outside of
-	// AppendedAt do not count.
+	// Limit is the number of rows after which the reader will stop, or 0 if that is unknown. It is a hint. Rows
+	// outside of AppendedAt do not count towards the limit.
 	Limit int64
-	// Columns says which columns will be looked at; the others may be left null, except entry_id, which errors name.
-	// Nil is all.
+	// Columns says which columns the reader will look at. The relation may leave the other columns null, except
+	// entry_id, which error messages need. If Columns is nil, the reader looks at all columns.
 	Columns []bool
 	// Needed says which of the Columns affect the result. The others are only passed through to the client. Nil means
 	// the same as Columns.
 	Needed []bool
-	// Prefilters are conditions of the reader: it will look at no row that fails one. They are a
-	// hint: the reader filters again.
+	// Prefilters lists conditions of the reader, which will look at no row that fails one of them. They are a hint,
+	// since the reader filters the rows again.
 	Prefilters []Prefilter
 	// Keys are the values of indexed columns, for an Indexed relation. They are a hint, too.
 	Keys []IndexKey
@@ -90,6 +90,7 @@ func (s *ScanSpec) Needs(column int) bool {
 type IndexKey struct {
 	Column int
 	Values []datum.Value
-	// Inferred says that the planner has derived the values. A shorter list may take their place.
+	// Inferred says that the planner has derived the values from other conditions. A shorter list of values may later
+	// replace them.
 	Inferred bool
 }

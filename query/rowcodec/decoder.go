@@ -26,15 +26,15 @@ type usedColumn struct {
 	narrowed *state.Column // nil unless isNarrowed
 }
 
-// NewDecoder returns a decoder for the columns that are true in used. used is indexed like the result of Columns, and
-// nil means all.
+// NewDecoder returns a decoder for the columns that are marked in the slice used. That slice is indexed like the
+// result of Columns, and nil means all columns.
 func NewDecoder(schema *state.Schema, used []bool) *Decoder {
 	d := new(Decoder)
 	d.Reset(schema, used)
 	return d
 }
 
-// Reset makes d a new decoder, which refers to no value that it has decoded before.
+// Reset makes d equal to a new decoder. Afterwards d refers to none of the values that it has decoded.
 func (d *Decoder) Reset(schema *state.Schema, used []bool) {
 	*d = Decoder{bytes: schema == nil, used: d.used[:0]}
 	if schema == nil {
@@ -87,8 +87,9 @@ func (d *Decoder) Decode(data []byte, values []datum.Value) (err error) {
 	return nil
 }
 
-// DecodeAll is like Decode for many entries of a stream with declared columns. It stores the values from index first
-// of each row on, and decodes one column at a time. After an error, the rows are incomplete.
+// DecodeAll is like Decode for many entries of a stream with declared columns. The parameter first is the index in
+// each row at which it stores the first value. It decodes one column at a time, so after an error the rows are
+// incomplete.
 func (d *Decoder) DecodeAll(entries [][]byte, rows [][]datum.Value, first int) error {
 	n := len(entries)
 	d.scratch = slices.Grow(d.scratch[:0], 2*n)

@@ -22,15 +22,15 @@ type Layout struct {
 	columns []relation.Column
 
 	field []byte // scratch space for one field
-	free  []byte // empty; its capacity is for the next rows
+	free  []byte // an empty slice whose capacity is used for the next rows
 	last  int    // the size of the previous row
-	block int    // the size of the block whose unused end is free
+	block int    // the size of the block that the slice free points into
 }
 
 // maxBlock limits the blocks of memory that rows share.
 const maxBlock = 32 << 10
 
-// New returns the layout of a stream, whose name is for errors.
+// New returns the layout of a stream. The stream's name is used only in errors.
 func New(stream string, schema *state.Schema) *Layout {
 	return &Layout{stream: stream, schema: schema, columns: Columns(schema)}
 }
@@ -67,7 +67,7 @@ func Columns(schema *state.Schema) []relation.Column {
 	return list
 }
 
-// Columns is the function Columns for this stream.
+// Columns returns the result of the package-level function Columns for this stream.
 func (l *Layout) Columns() []relation.Column { return l.columns }
 
 // Rename gives a declared column another name in this layout.
@@ -92,7 +92,7 @@ func (l *Layout) Defaults() []datum.Value {
 	return values
 }
 
-// Fields returns the fields of those Columns that are true in used.
+// Fields returns the stored fields of the columns that are marked in the slice used.
 func (l *Layout) Fields(used []bool) row.Set {
 	var fields []int
 	for i, field := range visible(l.schema) {
@@ -103,8 +103,8 @@ func (l *Layout) Fields(used []bool) row.Set {
 	return row.SetOf(fields...)
 }
 
-// Encode returns the data of an entry. It takes a value for each of Columns, which has the column's type and modifier. The
-// result may be kept; for a stream of bytes it is the value's own memory.
+// Encode returns the data of an entry. It takes one value for each of Columns, and each value must have its column's
+// type and modifier. The caller may keep the result. For a stream of bytes, the result shares the memory of the value.
 func (l *Layout) Encode(values []datum.Value) ([]byte, error) {
 	if l.schema == nil {
 		if values[0].IsNull() {

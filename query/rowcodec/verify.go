@@ -36,7 +36,8 @@ func NewVerifier(schema *state.Schema) (*Verifier, error) {
 	return v, nil
 }
 
-// literal matches a constant as pg_get_expr prints it, and its type. Tools run that text.
+// literal matches a constant and its type, as pg_get_expr prints them. The text of a default must be checked, because
+// tools execute it as SQL.
 var literal = regexp.MustCompile(`^(?:true|false|[-+.0-9eE]+|'(?:[^']|'')*'::(.+))$`)
 
 // verifyColumn checks each definition in the history of a column. Only a column of a table can have become NOT NULL
@@ -63,7 +64,7 @@ func (v *Verifier) verifyColumn(c *state.Column) error {
 }
 
 func (v *Verifier) verifyDefault(c *state.Column, d state.Definition) error {
-	if d.Default == nil { // package rowrule verifies a computed one
+	if d.Default == nil { // package rowrule verifies a computed default
 		return nil
 	}
 	if parts := literal.FindStringSubmatch(d.DefaultText); parts != nil && d.Default != nil {

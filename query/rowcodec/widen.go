@@ -71,7 +71,7 @@ func Widen(c *state.Column, to datum.OID, typmod int32) error {
 	return err
 }
 
-// MayRound reports whether the modifier of a type rounds values, and can be widened.
+// MayRound reports whether a type has a modifier that rounds values, and that ALTER can widen.
 func MayRound(t datum.OID) bool {
 	switch cmp.Or(datum.ElemType(t), t) {
 	case datum.NumericOID, datum.TimeOID, datum.TimestampOID, datum.TimestamptzOID:
@@ -143,7 +143,7 @@ func narrow(c *state.Column, value []byte) []byte {
 	return value
 }
 
-// decimals returns how many digits a finite numeric needs after its point. It may be negative.
+// decimals returns how many digits a finite numeric needs after its point. The result may be negative.
 func decimals(numeric []byte) int {
 	digits := numeric[digitsAt:]
 	if len(digits) == 0 {

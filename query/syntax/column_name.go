@@ -6,8 +6,8 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 )
 
-// SubqueryNames has the name of the column of each scalar subquery that has been analyzed. The tree alone does not tell
-// that of SELECT *.
+// SubqueryNames holds the name of the result column of each scalar subquery that has been analyzed. The tree alone
+// does not reveal that name for a subquery with SELECT *.
 type SubqueryNames map[*pg_query.SubLink]string
 
 // Add notes the name of a subquery's column.
@@ -31,8 +31,8 @@ func (known SubqueryNames) ColumnName(n *pg_query.Node) string {
 	return unnamed
 }
 
-// colname returns a name and how strongly it is meant: 2 for one that was written, 1 for
-// that of a construct or type, 0 for none.
+// colname returns a name for an expression, and the name's priority: 2 for a name that the statement has written, 1
+// for the name of a construct or a type, and 0 if there is no name.
 func (known SubqueryNames) colname(n *pg_query.Node) (string, int) {
 	last := func(names []string) string { return names[len(names)-1] }
 	switch n := n.GetNode().(type) {

@@ -18,9 +18,9 @@ func ComparesSides(stmt *pg_query.SelectStmt) bool {
 	return stmt.Larg != nil && (stmt.Op != pg_query.SetOperation_SETOP_UNION || !stmt.All)
 }
 
-// MayCompareRow reports whether a query may compare, sort or group by the whole-row reference at position at, or by a
-// value that is computed from it. If not, the row only goes into the result. Computed columns are tracked by name
-// alone, without regard to scopes.
+// MayCompareRow reports whether a query may compare, sort or group by a whole-row reference, or by a value that is
+// computed from that reference. The parameter at is the position of the reference. If the result is false, the row
+// only goes into the query's result. Computed columns are tracked by name alone, without regard to scopes.
 func MayCompareRow(stmt *pg_query.SelectStmt, alias string, at int32) bool {
 	search := rowSearch{alias: alias, at: at}
 	for known := -1; stmt != nil && known < len(search.computed); {
@@ -34,8 +34,8 @@ type rowSearch struct {
 	alias    string
 	at       int32
 	computed []string // the columns that are computed from the row
-	uses     int      // how many references to the row and to these were visited
-	found    bool     // one of them is compared
+	uses     int      // how many references to the row and to those columns were visited
+	found    bool     // one of those references is compared
 }
 
 func (r *rowSearch) hasRow(e *pg_query.Node) bool {

@@ -41,7 +41,7 @@ func Location(n *pg_query.Node) int32 {
 	return 0
 }
 
-// first is the start of an expression whose operator comes after its left operand.
+// The function first returns the start of an expression whose operator comes after its left operand.
 func first(left, own int32) int32 {
 	if left > 0 && left < own {
 		return left

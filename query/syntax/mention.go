@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Mentions reports whether some expressions refer to a column with a name, of any table.
+// Mentions reports whether the expressions refer to a column with the given name, in any table.
 func Mentions(name string, exprs ...*pg_query.Node) bool {
 	isReference := func(part any) bool {
 		ref, ok := part.(*pg_query.ColumnRef)

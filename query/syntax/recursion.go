@@ -27,7 +27,7 @@ func RefersTo(stmt *pg_query.SelectStmt, name string) bool {
 	return r.count > 0 || r.err != nil
 }
 
-// CheckRecursion checks start UNION [ALL] step.
+// CheckRecursion checks a recursive query of the form "start UNION [ALL] step".
 func CheckRecursion(stmt *pg_query.SelectStmt, name string, at int32) error {
 	r := references{name: name, context: "a subquery"}
 	r.with(stmt.WithClause)
@@ -73,7 +73,8 @@ func (r *references) relation(v *pg_query.RangeVar) {
 	}
 }
 
-// with searches a WITH clause, and reports whether one of its queries shadows the name for the rest of the statement.
+// The method with searches a WITH clause, and reports whether one of its queries shadows the name for the rest of the
+// statement.
 func (r *references) with(w *pg_query.WithClause) (hidden bool) {
 	if w == nil {
 		return false
@@ -160,7 +161,7 @@ func (r *references) join(j *pg_query.JoinExpr) {
 	r.fields(j.ProtoReflect(), "larg", "rarg")
 }
 
-// message looks through any part of the tree.
+// message searches any part of the tree for references.
 func (r *references) message(m protoreflect.Message) {
 	switch n := m.Interface().(type) {
 	case *pg_query.RangeVar:
@@ -180,7 +181,7 @@ func (r *references) fields(m protoreflect.Message, but ...protoreflect.Name) {
 	eachMessage(m, r.message, but...)
 }
 
-// eachMessage visits the messages directly below m, except those of some fields.
+// eachMessage visits the messages directly below m, except the messages in the given fields.
 func eachMessage(m protoreflect.Message, visit func(protoreflect.Message), but ...protoreflect.Name) {
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
@@ -204,7 +205,8 @@ func InOrderOfUse(list []*pg_query.Node, step func(int)) (sorted []*pg_query.Nod
 		places[n.GetCommonTableExpr().Ctename] = i
 	}
 	const done = -1
-	awaited := make([]int, len(list)) // how many of its inputs are not sorted yet, or done
+	// The slice counts, for each query, the inputs that are not sorted yet. A sorted query gets the constant done.
+	awaited := make([]int, len(list))
 	readers := make([][]int, len(list))
 	for i, n := range list {
 		stmt := n.GetCommonTableExpr().Ctequery.GetSelectStmt()

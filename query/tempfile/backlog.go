@@ -12,14 +12,14 @@ type Backlog struct {
 	take        func(i int) ([]datum.Value, error) // nil once all rows are taken, so that their memory can be freed
 	next, count int
 	takeErr     error      // an error of take, which Next reports after the preceding rows
-	spilled     *RowReader // the unread rows before next; nil before Spill
+	spilled     *RowReader // the unread rows that Spill has moved to a file; nil before Spill
 
 	row []datum.Value
 	err error
 }
 
-// NewBacklog returns a backlog of count rows. It calls take once for each row, in order. take may reuse the row's
-// memory at its next call.
+// NewBacklog returns a backlog with the given number of rows. It calls the function take once for each row, in order.
+// That function may reuse the row's memory at its next call.
 func NewBacklog(count int, take func(i int) ([]datum.Value, error)) *Backlog {
 	return &Backlog{take: take, count: count}
 }

@@ -21,19 +21,20 @@ type File struct {
 	blocks int64
 	free   []int64
 
-	buffered map[*RowFile]struct{} // those that may have a buffer in memory
+	buffered map[*RowFile]struct{} // the RowFiles that may have a buffer in memory
 }
 
 // NewFile returns a File without creating anything on disk. limit is its maximum size in bytes, or negative for no
-// limit. admit is called before a RowFile allocates a buffer.
+// limit. The function admit is called before a RowFile allocates a buffer.
 func NewFile(space *Space, limit int64, admit func() error) *File {
 	return &File{space: space, limit: limit, admit: admit, buffered: make(map[*RowFile]struct{})}
 }
 
-// NewRowFile makes a list of rows in the file. What is written is counted in s.
+// NewRowFile makes a list of rows in the file. s counts the bytes that are written to the list.
 func (f *File) NewRowFile(s *Spilled) *RowFile { return &RowFile{in: f, spilled: s} }
 
-// HasRoom reports whether bytes more would stay well within the limits on temporary files.
+// HasRoom reports whether the file would stay well within the limits on temporary files after growing by the given
+// bytes.
 func (f *File) HasRoom(bytes int64) bool {
 	if f.space == nil {
 		return false

@@ -38,7 +38,7 @@ func (l *RowFile) Add(row []datum.Value) (err error) {
 	return l.writeTail(BlockSize - 1)
 }
 
-// writeTail writes buffered rows to the file until at most left bytes remain in memory.
+// writeTail writes buffered rows to the file. The parameter left is how many bytes may remain in memory.
 func (l *RowFile) writeTail(left int) error {
 	rest := l.tail
 	defer func() { l.tail = l.tail[:copy(l.tail, rest)] }()
@@ -75,14 +75,14 @@ func (l *RowFile) freeBuffers() error {
 	return nil
 }
 
-// Drop gives the blocks back.
+// Drop returns the list's blocks to its File, for reuse.
 func (l *RowFile) Drop() {
 	l.in.free = append(l.in.free, l.blocks...)
 	l.blocks, l.tail, l.room, l.Count = nil, nil, 0, 0
 	delete(l.in.buffered, l)
 }
 
-// Rows reads the list from its beginning. Nothing is added meanwhile.
+// Rows reads the list from its beginning. No row may be added during the read.
 func (l *RowFile) Rows() *RowReader { return l.RowsBetween(0, math.MaxInt64) }
 
 // Size is how many bytes the rows take.
@@ -124,7 +124,7 @@ func (r *RowReader) Next(context.Context) bool {
 	return true
 }
 
-// has reads until n unread bytes are buffered. It returns false at the end of the rows.
+// The method has reads from the file until n unread bytes are buffered. It returns false at the end of the rows.
 func (r *RowReader) has(n int) bool {
 	if len(r.unread) >= n {
 		return true

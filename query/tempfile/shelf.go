@@ -10,11 +10,11 @@ import (
 // refers to rows by index, thus stays valid when the rows spill. The zero value is empty.
 type Shelf struct {
 	file   *RowFile
-	ends   []int64 // of each row in the file
+	ends   []int64 // the offset in the file at which each row ends
 	reader RowReader
 }
 
-// Take moves rows to f. It returns those that are left after an error.
+// Take moves rows to f. After an error, it returns the rows that it has not moved.
 func (s *Shelf) Take(rows [][]datum.Value, f *File) (rest [][]datum.Value, err error) {
 	if s.file == nil {
 		s.file, s.ends = f.NewRowFile(nil), make([]int64, 0, len(rows))
@@ -32,8 +32,8 @@ func (s *Shelf) Take(rows [][]datum.Value, f *File) (rest [][]datum.Value, err e
 // Len returns how many rows it has taken.
 func (s *Shelf) Len() int { return len(s.ends) }
 
-// Row returns row i of the sequence that consists of the shelved rows followed by rest. The row is valid until the
-// next call. If the disk fails, Row panics with an error for pgerror.Recover, which keeps an error check out of a
+// Row returns row i, counting first the shelved rows, and then the rows in the parameter rest. The row is valid until
+// the next call. If the disk fails, Row panics with an error for pgerror.Recover, which keeps an error check out of a
 // join's inner loop.
 func (s *Shelf) Row(rest [][]datum.Value, i int) []datum.Value {
 	if i < len(s.ends) {

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Space is where all statements of a process put the rows for which they have no memory: files
-// without a name, which are gone with their statement or the process. Any goroutine may use it.
+// Space is where all statements of a process put the rows that do not fit into memory. Its files have no names, so
+// they disappear when their statement or the process ends. Any goroutine may use a Space.
 type Space struct {
 	dir    string
 	room   func() (int64, error) // returns the free space of the disk
@@ -64,26 +64,26 @@ func (s *Space) addFile() error {
 		WithHint("Close cursors, or raise work_mem.")
 }
 
-// NewSpace returns a Space in dir, which must exist. room returns the free space of the disk. The files may together
-// take as much as they leave free, which is half of the space that would be free without them.
+// NewSpace returns a Space in dir, which must exist. The function room returns the free space of the disk. The files
+// may together take as much space as they leave free, which is half of the space that would be free without them.
 func NewSpace(dir string, room func() (int64, error)) *Space {
 	return &Space{dir: dir, room: room, seed: maphash.MakeSeed(), totals: new(totals)}
 }
 
-// hasRoom reports whether bytes more would stay well within the limit on disk space.
+// hasRoom reports whether the files would stay well within the limit on disk space after growing by the given bytes.
 func (s *Space) hasRoom(bytes int64) bool {
 	room, err := s.room()
 	return err == nil && s.add(0)+3*bytes < room
 }
 
-// Used is what all files take.
+// Used returns how many bytes all files take.
 func (s *Space) Used() int64 { return s.bytes.Load() }
 
 // Hash returns the hash of a key, for partitioning rows among files.
 func (s *Space) Hash(key []byte) uint64 { return maphash.Bytes(s.seed, key) }
 
 const (
-	// BlockSize is what is written and read at a time. Each file of rows has one in memory.
+	// BlockSize is how many bytes are written or read at a time. Each RowFile keeps one block in memory.
 	BlockSize = 8 << 10
 	// growBlocks is how many blocks a file grows by.
 	growBlocks = 64

@@ -5,8 +5,8 @@ import (
 	"hash/crc32"
 )
 
-// Spool is a temporary file of byte strings that will later be stored permanently. Unlike a RowFile, it therefore has
-// checksums.
+// Spool is a temporary file of byte strings that will later be stored permanently. A Spool therefore has checksums,
+// unlike a RowFile.
 type Spool struct {
 	file *File
 	size int64
@@ -25,7 +25,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // limit.
 func NewSpool(space *Space, limit int64) *Spool { return &Spool{file: NewFile(space, limit, nil)} }
 
-// HasRoom reports whether bytes more would stay well within the limits on temporary files.
+// HasRoom reports whether the file would stay well within the limits on temporary files after growing by the given
+// bytes.
 func (s *Spool) HasRoom(bytes int64) bool { return s.file.HasRoom(s.size + bytes) }
 
 // Write adds data to the end of the file.

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// signAnchor says on which side of the digits S stands.
+// signAnchor says on which side of the digits the template has the keyword S, which stands for the sign.
 type signAnchor uint8
 
 const (

@@ -101,8 +101,8 @@ func (r *numberReader) keyword(key string) {
 	}
 }
 
-// digit reads the input for one digit or decimal point of the template. It leaves the last character that it examined
-// for keyword to skip.
+// digit reads the input for one digit or decimal point of the template. It does not consume the last character that it
+// has examined, because the method keyword skips that character.
 func (r *numberReader) digit(key string) {
 	if r.rest[0] == ' ' {
 		r.rest = r.rest[1:]

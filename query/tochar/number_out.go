@@ -101,7 +101,7 @@ func FormatFloat(v float64, template string, significant int) (string, error) {
 	return d.writeAny(floatText(v, d.after))
 }
 
-// writeAny writes digits, or NaN, which has no ordinal.
+// writeAny formats the text of a number, which may also be NaN. NaN has no ordinal suffix.
 func (d *number) writeAny(text string) (string, error) {
 	if text == "NaN" && d.ordinal && !d.decimal {
 		return "", pgerror.Newf(pgerrcode.InvalidTextRepresentation, "\"%s\" is not a number", text)
@@ -153,7 +153,7 @@ func (d *number) scientific(v *apd.Decimal) string {
 	return signed(fmt.Sprintf("%se%+03d", text, exponent))
 }
 
-// roman writes 1 to 3999.
+// roman formats a number from 1 to 3999 as a Roman numeral.
 func roman(n int64) string {
 	if n < 1 || n > 3999 {
 		return strings.Repeat("#", 15)
@@ -199,7 +199,8 @@ type numberWriter struct {
 	inNumber    bool
 }
 
-// write applies the template. blanks are the places of the template before the first digit.
+// write applies the template. The parameter blanks is the number of the template's places that come before the first
+// digit.
 func (d *number) write(digits string, sign byte, blanks int) string {
 	desc := *d
 	if desc.zeroStart > 0 {
@@ -246,7 +247,8 @@ func (w *numberWriter) prepare() {
 	}
 }
 
-// lastSignificant is the last decimal that is not 0, or the point; -1 without a point.
+// lastSignificant returns the position of the last decimal that is not 0, or of the point if all decimals are 0. It
+// returns -1 if there is no point.
 func lastSignificant(digits string) int {
 	if !strings.Contains(digits, ".") {
 		return -1

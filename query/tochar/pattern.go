@@ -11,7 +11,7 @@ type nodeKind uint8
 
 const (
 	literal   nodeKind = iota // a character that stands for itself
-	separator                 // one that is neither letter nor digit
+	separator                 // a character that is neither a letter nor a digit
 	space
 	action // a keyword
 )
@@ -25,7 +25,7 @@ type node struct {
 	local   bool   // TM before it
 }
 
-// Keywords of dates and times. Those that start alike are tried longest first.
+// These are the keywords of dates and times. Among keywords with the same beginning, the longest is tried first.
 var timeKeywords = byLength(`A.D. A.M. AD AM B.C. BC CC DAY DDD DD DY Day Dy D FF1 FF2 FF3 FF4 FF5 FF6 FX HH24 HH12 HH
 IDDD ID IW IYYY IYY IY I J MI MM MONTH MON MS Month Mon OF P.M. PM Q RM SSSSS SSSS SS TZH TZM TZ US WW W Y,YYY YYYY YYY YY Y
 a.d. a.m. ad am b.c. bc cc day ddd dd dy d ff1 ff2 ff3 ff4 ff5 ff6 fx hh24 hh12 hh iddd id iw iyyy iyy iy i j mi mm month mon ms
@@ -33,7 +33,7 @@ of p.m. pm q rm sssss ssss ss tzh tzm tz us ww w y,yyy yyyy yyy yy y`)
 
 var numberKeywords = byLength(`, . 0 9 B C D EEEE FM G L MI PL PR RN SG SP S TH V b c d eeee fm g l mi pl pr rn sg sp s th v`)
 
-// byLength files keywords by their first byte, the longest first.
+// byLength groups keywords by their first byte, and puts the longest keyword of each group first.
 func byLength(list string) map[byte][]string {
 	m := map[byte][]string{}
 	keywords := strings.Fields(list)
@@ -144,7 +144,7 @@ func character(template *string, separators bool) node {
 func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// isSeparator is for printable ASCII that is neither letter nor digit.
+// isSeparator reports whether c is a printable ASCII character that is neither a letter nor a digit.
 func isSeparator(c byte) bool {
 	return c > 0x20 && c < 0x7f && !isDigit(c) && (c|0x20 < 'a' || c|0x20 > 'z')
 }

@@ -39,7 +39,8 @@ func ParseTime(text, template string) (Reading, error) {
 	return p.finish()
 }
 
-// timeParser holds what has been read. fields are PostgreSQL's: "year", "cc", "mm" …
+// timeParser holds what has been read so far. The keys of the map fields are PostgreSQL's names, such as "year", "cc"
+// and "mm".
 type timeParser struct {
 	text, rest string
 	exact      bool // FX
@@ -103,7 +104,7 @@ func (p *timeParser) step(nodes []node, i int) error {
 	return nil
 }
 
-// numbers are the keywords of plain numbers: their field and how many digits they have.
+// numbers maps each keyword of a plain number to its field, and to its number of digits.
 var numbers = map[string]struct {
 	field  string
 	digits int
@@ -201,8 +202,8 @@ func (p *timeParser) set(n node, field string, value int) error {
 	return nil
 }
 
-// number reads a number into a field. It reads at most digits digits if another number follows in the template, and
-// otherwise all digits. It returns the number of characters that it has consumed.
+// number reads a number into a field. If another number follows in the template, the parameter digits limits how many
+// digits it reads. Otherwise it reads all digits. It returns the number of characters that it has consumed.
 func (p *timeParser) number(nodes []node, i int, field string, digits int) (taken int, err error) {
 	n := nodes[i]
 	start := len(p.rest)
@@ -234,7 +235,7 @@ func (p *timeParser) number(nodes []node, i int, field string, digits int) (take
 
 const spaces = " \t\n\v\f\r"
 
-// leadingInt is C's strtol over the whole of an int4.
+// leadingInt parses the integer at the start of s, like C's strtol. The integer must fit into an int4.
 func leadingInt(s string) (value, used int, ok bool) {
 	start := len(s) - len(strings.TrimLeft(s, spaces))
 	i := start
@@ -302,7 +303,7 @@ func firstWord(s string) string {
 
 // roman reads a month as a Roman numeral. The longest matching numeral wins.
 func (p *timeParser) roman(n node) error {
-	for i, w := range slices.Backward(romans) { // a numeral comes after those that it begins with
+	for i, w := range slices.Backward(romans) { // in the list, a numeral comes after its own prefixes
 		if len(p.rest) >= len(w) && strings.EqualFold(p.rest[:len(w)], w) {
 			p.rest = p.rest[len(w):]
 			return p.set(n, "mm", i+1)

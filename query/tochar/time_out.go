@@ -18,7 +18,8 @@ type Moment struct {
 	datum.Civil       // of an interval: its years, months, days and time
 	Days        int64 // since 2000-01-01, not for an interval
 	Interval    bool
-	// Zone is set for a timestamp with time zone: its abbreviation and seconds east.
+	// Zone and Offset are set only for a timestamp with time zone. Zone is the zone's abbreviation, and Offset is in
+	// seconds east of UTC.
 	Zone   string
 	Offset int
 }
@@ -91,7 +92,7 @@ func (m Moment) field(n node) (string, error) {
 	return number, nil
 }
 
-// cased returns s in the letter case of the keyword like: MONTH, Month or month.
+// cased returns s in the same letter case as the keyword in the parameter like: MONTH, Month or month.
 func cased(s, like string) string {
 	switch {
 	case like == strings.ToLower(like):
@@ -151,7 +152,7 @@ func dotted(s, like string) string {
 	return cased(s, like)
 }
 
-// roman is the month; an interval counts back from December.
+// roman returns the month as a Roman numeral. The months of a negative interval count back from December.
 func (m Moment) roman() string {
 	switch {
 	case m.Month == 0 && m.Year >= 0:
@@ -178,7 +179,7 @@ func digits(v, width int) string {
 
 // number formats the fields that are shown as numbers. ok is false if nothing is shown.
 func (m Moment) number(n node, key string) (string, bool) {
-	// two pads to two digits, or to three characters with a sign.
+	// The function two pads a number to two digits, or to three characters if it has a sign.
 	two := func(v, sign int) string {
 		switch {
 		case n.fill:
@@ -264,7 +265,7 @@ func (m Moment) yearNumber(n node, key string) (string, bool) {
 		if n.fill {
 			return fmt.Sprint(v)
 		}
-		if m.shownYear(m.Year) < 0 { // of IYYY, too
+		if m.shownYear(m.Year) < 0 { // the calendar year decides the width even for IYYY
 			width++
 		}
 		return digits(v, width)

@@ -14,6 +14,7 @@ import (
 type gathering struct {
 	sequencer *sequencer
 	rule      gather.Rule
+	eager     []gather.Pause // the pauses of the round's eager workers
 
 	began     time.Time // when the current round began
 	committed time.Time // zero unless the round has appended a record
@@ -29,25 +30,25 @@ func (g *gathering) appended(r engine.AppendResult) {
 	g.sequencer.flight.appended(r)
 }
 
-// await waits until the eager workers of the round have called again, but no longer than g.rule.Patience after the
+// await waits until the eager workers of the round have called again, but no longer than g.rule.Wait after the
 // round's commit.
 func (g *gathering) await(round []job) {
 	if g.committed.IsZero() {
 		return
 	}
 	g.rule.Batch.Add(g.committed.Sub(g.began))
-	eager := 0
+	g.eager = g.eager[:0]
 	for i := range round {
 		if g.rule.IsEager(round[i].Pause) {
-			eager++
+			g.eager = append(g.eager, round[i].Pause)
 		}
 	}
-	if gather.IsCrowd(eager, len(round)) {
-		g.sequencer.awaitJobs(g.early+eager, g.committed.Add(g.rule.Patience()))
+	if gather.IsCrowd(len(g.eager), len(round)) {
+		g.sequencer.awaitJobs(g.early+len(g.eager), g.committed.Add(g.rule.Wait(g.eager)))
 	}
 }
 
-// awaitJobs waits until the given number of jobs is queued, or the deadline has passed.
+// awaitJobs waits until the given number of jobs is queued, the deadline has passed, or the sequencer has to stop.
 func (q *sequencer) awaitJobs(jobs int, deadline time.Time) {
 	timer := time.NewTimer(time.Until(deadline))
 	defer timer.Stop()
@@ -57,6 +58,8 @@ func (q *sequencer) awaitJobs(jobs int, deadline time.Time) {
 		case <-q.wake:
 			woken = true
 		case <-timer.C:
+			over = true
+		case <-q.ctx.Done():
 			over = true
 		}
 	}

@@ -1,6 +1,7 @@
 package sequencer
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -22,12 +23,12 @@ func TestGathering(t *testing.T) {
 	}{
 		{"eager workers", step, 0, 4, true, 4 * step},
 		{"calls that have arrived before", step, 3, 4, true, 4 * step},
-		{"a worker does not return", step, 0, 3, true, 2 * round},
+		{"a worker does not return", step, 0, 3, true, round + 2*step},
 		{"slow workers", time.Second, 1, 0, true, 0},
 		{"nothing was synced", step, 1, 0, false, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			q := &sequencer{wake: make(chan struct{}, 1)}
+			q := &sequencer{ctx: t.Context(), wake: make(chan struct{}, 1)}
 			in, g := &inlet{sequencer: q}, gathering{sequencer: q}
 			g.begin()
 			for range tc.early {
@@ -51,4 +52,17 @@ func TestGathering(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A sequencer that has to stop must not wait for its workers.
+func TestGatheringEndsAtStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithTimeout(t.Context(), time.Millisecond)
+		defer stop()
+		q, began := &sequencer{ctx: ctx, wake: make(chan struct{}, 1)}, time.Now()
+		q.awaitJobs(1, began.Add(gather.MaxWait))
+		if waited := time.Since(began); waited != time.Millisecond {
+			t.Errorf("the round has waited for %v, want 1ms", waited)
+		}
+	})
 }

@@ -47,6 +47,7 @@ func (s *shard) execute(c *command) {
 	if w.over {
 		return
 	}
+	s.pacing.expected = 0 // the wait for sessions would hold back the replicas' answers to this command
 	switch c.kind {
 	case commandTrim:
 		s.stepMachine(&w.slot, replication.TrimTo{First: c.first})
@@ -70,7 +71,7 @@ func (s *shard) execute(c *command) {
 // propose gives one append to the machine. The caller gets its answer at the end of the round
 // in which the machine replies.
 func (s *shard) propose(w *Writer, c *command) {
-	ref := w.waiting.add(waiter{done: c.done, size: c.size, began: s.now, eager: s.pacing.enter(c.opts.Pause)})
+	ref := w.waiting.add(waiter{done: c.done, size: c.size, began: s.now, pause: s.pacing.enter(c.opts.Pause)})
 	s.pacing.count(w)
 	if w.over {
 		s.answer(w, replication.Reply{Ref: ref, Outcome: replication.NotApplied, Why: w.cause})

@@ -78,6 +78,7 @@ type loops struct {
 	stagger  time.Duration // between their first appends
 	delay    time.Duration // of the network, in each direction
 	leaves   bool          // the first session stops halfway
+	lag      time.Duration // added to the pause of the first session
 }
 
 // run returns the latencies of each session's 60 appends.
@@ -99,6 +100,9 @@ func (l loops) run(t *testing.T) [][]time.Duration {
 	for i, w := range writers {
 		running.Go(func() {
 			pause, done := l.pause+time.Duration(i)*time.Microsecond, make(chan replication.Reply, 1)
+			if i == 0 {
+				pause += l.lag
+			}
 			time.Sleep(time.Duration(i) * l.stagger)
 			for n := 0; n < 60 && (n < 30 || i > 0 || !l.leaves); n++ {
 				began := time.Now()
@@ -154,6 +158,43 @@ func TestGathering(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A session that is barely eager may cost the others about one sync, as it would without gathering.
+func TestSlowSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := loops{sessions: 8, pause: 100 * time.Microsecond, lag: 1800 * time.Microsecond}
+		for i, latencies := range l.run(t)[1:] {
+			if worst := slices.Max(latencies[30:]); worst > 2*syncTime+syncTime/2 {
+				t.Errorf("an append of session %d took %v", i+1, worst)
+			}
+		}
+	})
+}
+
+// The answers to a renewal must not wait for eager sessions that do not return.
+func TestRenewalEndsGathering(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		writers := c.claimInOneShard(5)
+		c.slowDown(syncTime / 20)
+		lone, crowd := writers[0], writers[1:]
+		// The first append shows how long a batch takes. Its callback runs within a round, so the crowd is one batch.
+		answers := newReplies()
+		_ = lone.Append([][]byte{{1}}, node.AppendOptions{}, func(replication.Reply) {
+			for i, w := range crowd {
+				_ = w.Append([][]byte{{1}}, node.AppendOptions{Pause: gather.Pause(syncTime)}, answers.to(i))
+			}
+		})
+		answers.wait(len(crowd))
+		synctest.Wait()
+		before := lone.Status().ValidUntil
+		lone.Renew()
+		time.Sleep(syncTime / 4)
+		if lone.Status().ValidUntil == before {
+			t.Error("the lease is not renewed after a round trip")
+		}
+	})
 }
 
 // No append may wait for others if the sessions pause for long, or if several batches fit on the way to the majority.

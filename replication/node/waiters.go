@@ -1,6 +1,9 @@
 package node
 
-import "github.com/walle-log/walle/replication"
+import (
+	"github.com/walle-log/walle/internal/gather"
+	"github.com/walle-log/walle/replication"
+)
 
 // The type waiters holds the appends of one writer that wait for their reply, in a ring indexed by Ref. Replies may
 // come in any order; callers get them in the order in which the appends were added. Only the shard's owner uses this
@@ -18,7 +21,7 @@ type waiter struct {
 	done     func(replication.Reply)
 	size     int64
 	began    replication.Time // when the writer got the append
-	eager    bool             // counted in pacing.eager
+	pause    gather.Pause     // 0 unless its session is counted in pacing.eager
 	answered bool
 	reply    replication.Reply
 }

@@ -39,6 +39,11 @@ func (t Translator) Filter(l relation.Lookup) (f keys.Filter) {
 		if len(f.Parts) == 1 {
 			return f.Parts[0]
 		}
+		if l.Kind == relation.LookupAny {
+			if implied := impliedRanges(l); implied != nil {
+				return keys.AllOf(append(implied, f)...)
+			}
+		}
 	case relation.LookupEntries:
 		return entries(l.Span)
 	case relation.LookupTimes:

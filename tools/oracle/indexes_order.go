@@ -15,6 +15,8 @@ var orderedForms = []string{
 	"select id FROM order by KEY UP, id LIMIT",
 	"select id FROM order by KEY UP, id LIMIT",
 	"select id from (select KEY as v, id FROM) s order by v UP, id LIMIT",
+	"select id FROM and (KEY, id) OP (PIVOT, 2000) order by KEY UP, id LIMIT",
+	"select id FROM and (KEY = PIVOT and k < 50 or KEY OP PIVOT or KEY is null) order by KEY UP, id LIMIT",
 	// With a single key, any of several equal values may come first. Each is shown as the least id that has it.
 	"select n from (select KEY as v FROM order by 1 UP LIMIT) s left join (select KEY as w, min(id) as n FROM group by 1) g on v = w order by n",
 	"select n from (select v from (select KEY as v, id, k FROM) s JOIN OTHER on TIE order by v UP LIMIT) s " +
@@ -54,6 +56,7 @@ var orderedParts = []struct {
 		"lead(id) over (order by KEY UP, id)", "sum(id) over (order by KEY UP, id rows between 3 preceding and 9 following)",
 		"sum(id / 4.0) over (order by KEY UP, id rows 5 preceding)", "(1e4 * cume_dist() over (order by KEY UP))::int",
 	}},
+	{"PIVOT", []string{"(select KEY FROM order by id limit 1 offset 9)", "(select KEY FROM order by KEY, id limit 1 offset 9)"}},
 	{"JOIN", []string{"join", "join", "left join", "right join", "full join"}},
 	{"TIE", []string{"oid = id", "oid = id + 1", "oid = k", "ok = k and oid % 400 = 1"}},
 	{"LOOSE", []string{

@@ -17,22 +17,31 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Record describes an archived stream, for the day when the catalog is lost. It is stored as JSON, and readers refuse
-// fields that they do not know. Each revision has a name of its own, so a delayed write cannot replace a later one.
+// Record describes an archived stream, so that the stream can be restored after the catalog is lost. It is stored in
+// the archive as JSON, and readers refuse fields that they do not know. Each revision of a record is a file with a name
+// of its own, so a delayed write cannot replace a later revision.
 type Record struct {
 	Timeline timeline.ID `json:"-"` // stored in the file's name
 	Revision uint64
 	Stream   state.StreamDump
 	state.Extent
-	Recovered replication.ConfigNumber // the Recovered number of the stream's configuration
-	Rewinds   []state.Rewind           `json:",omitempty"`
-	Config    replication.ConfigNumber `json:",omitempty"` // the number of the stream's configuration: see Term
-	Contested bool                     `json:",omitempty"` // as in Stream
-	Branches  []uint64                 `json:",omitempty"` // see state.Branches
-	// The final chains of the last page and of each later object: see link.go.
+
+	// Recovered is the number of the stream's first configuration after its last recovery from a lost majority, or 0
+	// if there was no recovery.
+	Recovered replication.ConfigNumber
+	// Rewinds says how far each recovery has moved the positions of the stream's consumers back.
+	Rewinds []state.Rewind `json:",omitempty"`
+	// Config is the number of the stream's configuration. The method Term derives a bound from it.
+	Config replication.ConfigNumber `json:",omitempty"`
+	// Contested means that a copy of the cluster may also have written objects to this location of the archive.
+	Contested bool `json:",omitempty"`
+	// Branches are the random numbers by which release 0.4 told a cluster from its copies: see state.Branches.
+	Branches []uint64 `json:",omitempty"`
+	// Chains has the chain checksum at the end of the last page, which is a stored list of objects, and at the end of
+	// each later object. These checksums prove which objects belong to the stream: see link.go.
 	Chains []replication.Chain `json:",omitempty"`
 
-	proven ancestry // set by Inventory
+	proven ancestry // the chain checksums that are proven to be the stream's; set by Inventory
 }
 
 // RecordOf returns the record of stream d. d.Archived must not be nil.
@@ -62,7 +71,7 @@ func (r Record) Recorded(at state.LocationID) *state.Recorded {
 	}
 }
 
-// Manifest picks the objects of the record's entries from a listing.
+// Manifest picks the objects that hold the record's entries from a listing of the stream's objects.
 func (r Record) Manifest(listed []object.Name) object.Manifest {
 	d := state.Desc{Config: replication.Configuration{Recovered: r.Recovered}, Rewinds: r.Rewinds}
 	return object.Link(listed, SpanOf(r.Extent), r.Head, r.Last.Chain, func(n object.Name) bool {
@@ -74,7 +83,7 @@ func (f Folder) records() string { return fmt.Sprintf("%s/records/%d/", f.Cluste
 
 func sumOf(data []byte) string { return fmt.Sprintf("%016x", xxhash.Sum64(data)) }
 
-// ErrNotListed means that the store does not list an object yet that was just written.
+// ErrNotListed means that the store does not yet list an object that was just written.
 var ErrNotListed = errors.New("the store does not list a new object yet")
 
 // PutRecord writes a record, and waits until a recovery would find that record. It then returns the list of the
@@ -118,7 +127,7 @@ func (f Folder) getRecord(ctx context.Context, file recordFile) (r Record, err e
 	return r, nil
 }
 
-// MarkDropped tells a restore that the stream was dropped on a timeline.
+// MarkDropped writes a file that tells later restores that the stream was dropped on the given timeline.
 func (f Folder) MarkDropped(ctx context.Context, on timeline.ID, revision uint64) error {
 	return f.Store.Put(ctx, f.records()+newRecordFile(on, revision, droppedName).name, []byte("This stream was dropped.\n"))
 }

@@ -40,7 +40,7 @@ func (m mark) isCheckpoint() bool { return m.StateEntry != 0 }
 // first.
 func (m mark) covers(first int64) bool { return m.Entry+1 >= first }
 
-// statePosition is the position that the functions of the State get for this mark.
+// statePosition is the position that the callbacks of State get for this mark.
 func (m mark) statePosition(fingerprint int64) Position {
 	if m.isCheckpoint() {
 		return Position{fingerprint, m.StateEntry, m.StateTerm}

@@ -18,11 +18,13 @@ import (
 //
 //  1. The leader appends no command whose name is not enabled.
 //  2. An instance that lacks an enabled name stops. It learns of the names from the entry that enables them. If its state
-//     begins beyond that entry, it looks them up first.
-//  3. Every mark repeats the names that were enabled before it, so no trim loses them.
+//     begins beyond that entry, it looks the names up first.
+//  3. Every mark, which is the entry that completes a snapshot or a checkpoint, repeats the names that were enabled
+//     before it. So no trim loses them.
 //
-// So no instance leaves out a command that it does not know, and then takes a snapshot without it. upgrade.go decides when
-// names are enabled. A wrong decision there stops old instances too early, but loses nothing.
+// These rules keep an instance from skipping a command that it does not know, and then taking a snapshot that lacks the
+// command's effect. upgrade.go decides when names are enabled. A wrong decision there stops old instances too early,
+// but loses nothing.
 
 // names is a set of names, sorted. It is never changed.
 type names []string
@@ -66,8 +68,8 @@ func (n names) check() error {
 	return nil
 }
 
-// vocabulary is the names that a program knows, and those that its log has enabled. Any goroutine may use it, also while
-// a function of the state runs.
+// vocabulary holds the names of the commands that a program knows, and the names that its log has enabled. Any
+// goroutine may use it, even while a callback of State runs.
 type vocabulary struct {
 	known    names
 	knowsAll bool // for an import, which applies nothing
@@ -99,13 +101,13 @@ func (s stream) outdated(missing names) error {
 		fmt.Errorf("%w: the service has enabled %v, which State.Commands lacks. Run a version that has every enabled name", ErrOutdated, missing)}
 }
 
-// Enabled reports whether the log has enabled a name of State.Commands, as far as this instance knows. Once it
-// returns true, no instance that lacks the name will apply what this instance writes. So ask it before you write a
-// new format of snapshots or of Update, or before you use a new command in place of an old one. It makes no
-// request, and takes no lock.
+// Enabled reports whether the log has enabled a name of State.Commands, as far as this instance knows. Once Enabled
+// returns true, no instance that lacks the name will apply what this instance writes. So call Enabled before you write
+// a new format of snapshots or of Update, or before you use a new command in place of an old one. It makes no request,
+// and takes no lock.
 //
-// Do not let the effect of a command depend on it: a follower may know of a name before it reaches the entry that
-// enables the name.
+// Do not let the effect of a command depend on the result: a follower may know of a name before it reaches the entry
+// that enables the name.
 func (r *Replica) Enabled(name string) bool { return r.machine.vocabulary.enabledNames().has(name) }
 
 // lastNamesQuery returns a query that finds the last entry that lists the log's enabled names. The search ends at the
@@ -142,8 +144,8 @@ var errNoApply = errors.New("State.Apply is nil, so a command needs a name: use 
 
 // enable appends an entry that enables the wanted names, unless they are already enabled.
 //
-// It holds the lock reign.turn until the machine has consumed that entry, even if ctx ends. So the holder of that
-// lock always knows all names of the log, and a mark never repeats fewer names than were enabled before it.
+// It holds the lock reign.turn until the local state machine has applied that entry, even if ctx ends. So the holder of
+// that lock always knows all names of the log, and a mark never repeats fewer names than were enabled before it.
 func (g *reign) enable(ctx context.Context, wanted names) error {
 	if err := g.lock(ctx); err != nil {
 		return err
@@ -158,7 +160,7 @@ func (g *reign) enable(ctx context.Context, wanted names) error {
 		g.unlock()
 		return err
 	}
-	go func() { // reign.run waits for this goroutine by taking the turn
+	go func() { // reign.run waits for this goroutine by locking reign.turn
 		<-sent.done
 		g.unlock()
 	}()
@@ -166,8 +168,9 @@ func (g *reign) enable(ctx context.Context, wanted names) error {
 	return err
 }
 
-// enableFirst gives an empty log its first names, before the reign runs. If the log is full, it waits for space. A
-// program that lacks one of the names stops, and leaves the log to a later version.
+// enableFirst enables the first names of an empty log, before the leader begins its work in reign.run. If the log is
+// full, enableFirst waits for space. A program that lacks one of the names stops, and leaves the log to a later
+// version.
 func (g *reign) enableFirst(ctx context.Context) error {
 	r := g.replica
 	first, err := r.driver.firstNames(ctx, g.claim)

@@ -223,7 +223,7 @@ func (ps *Partitions) Status() []PartitionStatus {
 const closeTimeout = 15 * time.Second
 
 // Close calls HandOver for up to 15 seconds, unless you have already called HandOver, and then closes all replicas. No
-// function of a state runs afterwards. If errors had already stopped some replicas, Close returns those errors.
+// callback of any State runs afterwards. If errors had already stopped some replicas, Close returns those errors.
 func (ps *Partitions) Close() error {
 	if !ps.leaving.Load() {
 		ctx, cancel := context.WithTimeout(ps.ctx, closeTimeout)

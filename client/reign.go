@@ -164,7 +164,7 @@ func (g *reign) noteAppend(err error) {
 	g.schedule.noteCommands()
 }
 
-// run returns after ctx has ended, when no function of the state runs any more.
+// run returns after ctx has ended, when no callback of State runs any more.
 func (g *reign) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	workers.Go(g.applyAll)

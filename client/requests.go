@@ -15,7 +15,7 @@ import (
 
 // Requests remembers the results of the latest requests, so that a request which is repeated takes effect once. Keep it in
 // your state, and in your snapshots: it works with encoding/json and encoding/gob, if R does. Like the rest of the state,
-// it needs your lock if you use it outside of the state's functions.
+// it needs your lock if you use it outside of the callbacks of State.
 //
 // The caller gives each request an id from uuid.NewV7, which contains the time, and repeats it with each retry. When the
 // table is full, it forgets the oldest id, and from then on refuses that id and all older ones. So a late retry is an error,

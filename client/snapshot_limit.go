@@ -9,16 +9,19 @@ import (
 
 const defaultMaxSnapshots = 4
 
-// These limit how long work may go without a sign of progress before it loses its place.
+// A replica that writes or restores a snapshot holds one of the few places in a snapshotLimit. These durations say how
+// long the replica may go without a sign of progress before it loses that place.
 const (
-	snapshotStall   = 10 * time.Second // in the program, between two parts
+	snapshotStall   = 10 * time.Second // in the program's callback, between two parts of a snapshot
 	checkpointStall = 5 * time.Minute  // in Checkpoint or Fetch, which give no such sign
-	transferStall   = time.Minute      // while a part travels, perhaps on a slow link
+	transferStall   = time.Minute      // while a part is sent or received, perhaps on a slow link
 )
 
-// snapshotLimit lets a few of a client's replicas copy their states at a time. Unlike in a [gate], slow work keeps its
-// place: more copies would only make each slower. Work that stalls goes on without its place, since it may hang, or wait
-// for a replica that has none yet. The zero value is ready for use.
+// snapshotLimit is a semaphore that limits how many of a client's replicas write or restore a snapshot or a checkpoint
+// at a time. Each of these replicas holds one place. Unlike in a [gate], a slow replica keeps its place, because more
+// copies at once would only make each slower. A replica that makes no progress at all loses its place, and goes on
+// without one. Such a replica may hang for good, or may be waiting for another replica that needs a place. The zero
+// value is ready for use.
 type snapshotLimit struct {
 	sized  sync.Once
 	places chan struct{}
@@ -36,13 +39,15 @@ func (l *snapshotLimit) enter(ctx context.Context, places int) (*snapshotPlace, 
 	}
 }
 
-// snapshotPlace is a place in a snapshotLimit. Work outside the limit has nil.
+// snapshotPlace is a place that a replica holds in a snapshotLimit. A snapshot that does not count towards the limit
+// has a nil *snapshotPlace, on which keep does nothing.
 type snapshotPlace struct {
 	free  func()
 	stall *time.Timer
 }
 
-// keep holds the place for the duration d from now on, unless the place is already lost.
+// keep reports progress: the place is now freed after the duration d, unless keep is called again. A place that has
+// been freed already is not regained.
 func (p *snapshotPlace) keep(d time.Duration) {
 	if p != nil {
 		p.stall.Reset(d)

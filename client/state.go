@@ -118,7 +118,7 @@ type machine struct {
 	fingerprint int64
 	vocabulary  vocabulary
 
-	mu      sync.Mutex // held while a function of the state runs; guards the next block
+	mu      sync.Mutex // held while a callback of State runs; guards the next block
 	state   State
 	at      Position // the position of the last entry that was consumed
 	applied Position // the position of the last command, or of a later snapshot

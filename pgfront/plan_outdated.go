@@ -16,16 +16,17 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A plan is made with this node's catalog, which may lack an ALTER that another node has acknowledged. The members of
-// a stream report such a change when a statement asks them where the stream ends. So most statements need no extra
-// round trip to check their columns:
+// A plan is made with this node's catalog, which may lack an ALTER that another node has acknowledged. Before a
+// statement reads a stream, it pins the stream: it fixes the range of entries that it is going to read. To do so, it
+// asks the stream's members where the stream ends, and their answers also report any such change. So most statements
+// need no extra round trip to check their columns:
 //
-//  1. It is planned, and its result is described, but that description waits in the output buffer.
-//  2. It pins its streams, which brings the catalog up to date. It has had no effect yet.
-//  3. If its plan has become outdated, it is planned, described and started again.
+//  1. The statement is planned. The description of its result waits in the output buffer.
+//  2. The statement pins its streams, which brings the catalog up to date. Nothing has been read or written yet.
+//  3. If the plan has become outdated, the statement is planned, described and started again.
 //
-// A client that prepares a statement, or binds a portal for later, relies on the columns before step 2. Then the members are
-// asked at once.
+// A client that prepares a statement, or binds a portal for later, relies on the columns before step 2. For such a
+// client, the members are asked at once.
 
 // pinningPlan returns the part of a plan that pins streams (step 2 above), or nil.
 func pinningPlan(plan statement.Plan) statement.Plan {
@@ -48,9 +49,10 @@ func pinningPlan(plan statement.Plan) statement.Plan {
 	return nil
 }
 
-// learnsColumns reports whether a statement that is being bound may postpone the check of its columns until it pins its
-// streams. A linearizable statement may do so only if pinning is certain to ask the members. Above READ COMMITTED that
-// is not certain, because the streams may already be pinned.
+// learnsColumns reports whether a statement that is being bound may postpone the check of its columns until step 2
+// above, where it asks the members for its streams' ends. A linearizable statement may postpone the check only if that
+// question is certain to be asked. Above READ COMMITTED it is not: a transaction keeps the range of entries (the pin)
+// that an earlier statement has fixed, and does not ask again.
 func (s *conversation) learnsColumns(p *prepared) bool {
 	if pinningPlan(p.plan) == nil || !s.Reader().ExecuteFollows() {
 		return false
@@ -79,8 +81,9 @@ func (s *conversation) askMembers(p *prepared) (unconfirmed []session.Dependency
 	return deps
 }
 
-// catchUp is askMembers for a statement that must not run with outdated columns. It ignores streams that a query only
-// mentions, as in 't'::regclass, because queries of pg_catalog must work without a majority.
+// catchUp is like askMembers, but returns an error if the definitions cannot be confirmed. It is for a statement that
+// must not run with outdated columns. It ignores streams that a query only mentions, as in 't'::regclass, because
+// queries of pg_catalog must work without a majority.
 func (s *conversation) catchUp(p *prepared) error {
 	unconfirmed := s.askMembers(p)
 	if q, isQuery := pinningPlan(p.plan).(*statement.Select); isQuery && !p.audited().names.HasRowType() {
@@ -93,8 +96,7 @@ func (s *conversation) catchUp(p *prepared) error {
 	return s.confirmColumns(p, unconfirmed)
 }
 
-// confirmColumns returns an error unless this node knows all changes of the statement's streams that are listed in
-// deps.
+// confirmColumns returns an error unless this node knows all changes of the streams in deps, which the statement uses.
 func (s *conversation) confirmColumns(p *prepared, deps []session.Dependency) error {
 	confirm := func() error {
 		_, err := p.names.Confirm(session.LookupTimeout, deps)
@@ -205,8 +207,8 @@ func (s *conversation) replanPortal(portal *portal) error {
 	return s.Out().SendColumns(portal.prepared.columns(), portal.formats)
 }
 
-// checkRowTypes checks for an outdated plan in a query that names a row type, as in NULL::logs. Such a query does not
-// pin that stream.
+// checkRowTypes checks for an outdated plan in a query that names a row type, as in NULL::logs. Such a query uses the
+// columns of the stream logs without reading the stream, so step 2 would not check them.
 func checkRowTypes(s *conversation) error {
 	p := s.unchecked.audited()
 	if _, inserts := p.plan.(*insert.Plan); inserts || !p.names.HasRowType() {

@@ -7,14 +7,14 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A scan's bounds say which entries the statement asks for, and it is an error if those have been trimmed. Before the
-// scan begins, other conditions and joins may narrow it further. Narrowing only saves time. It must neither cause nor
-// hide an error about trimmed entries.
+// A scan's bounds say which entries the statement asks for, and it is an error if those entries have been trimmed.
+// Before the scan begins, other conditions and joins may narrow the scan, so that it reads fewer entries. Narrowing
+// only saves time. It must neither cause nor hide an error about trimmed entries.
 
 // worthSeeking is the least ratio of a stream's entries to the entries looked up at which lookups beat a scan.
 const worthSeeking = 16
 
-// fewSpans is the number of spans that are looked up even in a short stream.
+// fewSpans is the number of spans, or ranges of entry ids, that are looked up even in a short stream.
 const fewSpans = 4
 
 // mayNarrow reports whether the scan can still be narrowed. It cannot if it has begun, follows a stream, or reads an
@@ -23,7 +23,7 @@ func (it *scanRows) mayNarrow() bool {
 	return it.in == nil && it.err == nil && !it.spec.Follow && len(it.spans) > 0 && !it.listed
 }
 
-// candidates returns about how many entries the scan would read, or 0 if that can no longer be changed.
+// candidates returns about how many entries the scan would read, or 0 if the scan can no longer be narrowed.
 func (it *scanRows) candidates() float64 {
 	log, ok := implements[relation.Log](it.rel)
 	if !ok || !it.mayNarrow() {
@@ -69,11 +69,14 @@ func (it *scanRows) narrow(s selection) {
 	it.readSpans(spans)
 }
 
-// narrowInferred is like the method narrow, for keys that the statement has not named for this scan.
+// narrowInferred is like the method narrow, for keys that the planner has derived from other conditions. It ignores a
+// key with so many values that a scan is faster than looking them up.
 func (it *scanRows) narrowInferred(s selection) {
 	first, last := it.spans[0], it.spans[len(it.spans)-1]
 	entries := max(first.To, last.To) - max(min(first.From, last.From), 0)
-	if !it.mayReject { // if the filter may fail, even a slow lookup is worth it, since it may skip a failing row
+	// If the filter may raise an error for some rows, as a cast may, keep even a slow lookup. The lookup may skip the
+	// row that would raise the error.
+	if !it.mayReject {
 		s.keys = slices.DeleteFunc(s.keys, func(key relation.IndexKey) bool { return entries < worthSeeking*int64(len(key.Values)) })
 	}
 	for i := range s.keys {
@@ -102,7 +105,7 @@ func (it *scanRows) entriesWithin(asked relation.Spans, s selection) (relation.S
 		return asked, nil
 	}
 	kept, err := stats.CountRange(ctx, spec.Entries)
-	// Do not narrow, so that the scan reports the trimmed entries.
+	// The statement may ask for trimmed entries. Do not narrow the scan then, so that it raises its error about them.
 	if spec.Entries.From > 0 && (err != nil || spec.Entries.From < kept.Min) {
 		return asked, nil
 	}

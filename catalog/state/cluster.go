@@ -8,19 +8,22 @@ import (
 	"github.com/walle-log/walle/engine/api"
 )
 
-// ClusterChanged creates, changes, renames or drops the name of a cluster.
+// ClusterChanged adds, changes, renames or removes an item in the catalog's list of named clusters. A client can ask
+// for a cluster by such a name, and its node then relays the session to that cluster.
 type ClusterChanged struct {
-	Name string // the cluster's current name; "" creates a new cluster
-	// To is the new value. An empty Name drops the cluster, and nil Addresses keep the addresses and the Number.
+	Name string // the name of the item to change; "" adds an item
+	// To is the item's new value. If To.Name is empty, the item is removed. If To.Addresses is nil, the item keeps its
+	// addresses and its Number.
 	To Cluster
-	// Found means that no statement made the change: a node has reached the cluster, and reports its Number. Such a
-	// change has no effect if the cluster's addresses have changed meanwhile, or if its number is already known.
+	// Found means that the change comes from a node, not from a SQL statement: the node has reached the cluster, and
+	// reports the cluster's Number. Such a change has no effect if the cluster's addresses have changed meanwhile, or
+	// if its Number is already known.
 	Found bool
 }
 
 func (*ClusterChanged) kind() byte { return 8 }
 
-// The reasons why a change of another cluster has no effect. errors.Is finds them.
+// These errors say why a ClusterChanged was refused. Test for them with errors.Is.
 var (
 	ErrNoCluster     = errors.New("there is no cluster of this name")
 	ErrClusterExists = errors.New("there is a cluster of this name")
@@ -53,7 +56,7 @@ func (f *Fold) changeCluster(c *ClusterChanged) Outcome {
 	return Outcome{}
 }
 
-// Cluster is a cluster that clients reach by its name: another one, or this one itself.
+// Cluster is an item in the list of named clusters. The name may stand for another cluster, or for the local one.
 type Cluster struct {
 	Name      string
 	Addresses []string // the peer addresses of its nodes, as a statement gave them; empty for this cluster
@@ -66,7 +69,7 @@ type Cluster struct {
 // IsSelf reports whether the name refers to the local cluster.
 func (c *Cluster) IsSelf() bool { return len(c.Addresses) == 0 }
 
-// Clusters lists the clusters that have a name, in the order of their names. The caller must not change it.
+// Clusters lists the clusters that have a name, in the order of their names. The caller must not change the slice.
 func (s *Snapshot) Clusters() []Cluster { return s.clusters }
 
 // Cluster finds a cluster by its name.

@@ -13,7 +13,7 @@ type load struct {
 	fill     float64 // the used fraction of the node's disk
 }
 
-// burden is what a node will hold once the moves in progress have ended.
+// burden is what a node will hold once the replicas that are moving between nodes have arrived.
 type burden struct {
 	replicas float64
 	bytes    float64 // the total size of those replicas
@@ -23,14 +23,14 @@ type burden struct {
 
 	measured   bool    // the node has reported the figures below
 	free       float64 // free bytes; a leaving replica is not counted, since its deletion may take long
-	reserve    float64
-	nearlyFull bool // the disk is nearly full now, regardless of the moves in progress
+	reserve    float64 // the free bytes below which the node refuses appends
+	nearlyFull bool    // the disk is nearly full now, regardless of the moves in progress
 }
 
 const (
-	// replicasMargin and fillMargin are the least that a move for balance has to gain, as a fraction of the mean load.
-	// Without these margins, nodes with about equal loads would exchange replicas. fillMargin is larger because the
-	// sizes of replicas are estimates, and moving bytes costs more.
+	// replicasMargin and fillMargin are the least that a move has to gain if its only purpose is to balance the nodes.
+	// They are fractions of the mean load. Without these margins, nodes with about equal loads would exchange replicas.
+	// fillMargin is larger because the sizes of replicas are estimates, and moving bytes costs more.
 	replicasMargin = 0.05
 	fillMargin     = 0.1
 	// bytesMin is the average number of bytes per node below which placement ignores how full the disks are.
@@ -142,7 +142,7 @@ func (t *topology) shareOf(d *Desc) load {
 	return share
 }
 
-// expect updates the nodes' loads for a move of d to members, which is about to begin.
+// expect updates the nodes' loads for a move that is about to begin, and that gives stream d the given members.
 func (t *topology) expect(d *Desc, members []replication.NodeID) {
 	size := t.sizes.Of[d.ID]
 	for _, m := range Except(d.Config.Members, members) {
@@ -169,15 +169,18 @@ func (t *topology) book(s *site, bytes float64) {
 // relieved returns the members of a stream after a move of one replica to a node with less load. ok is false if no
 // move gains enough.
 //
-// A move has a gain if it lowers the sum of the squares of all loads, counting both the replicas and the fill of each
-// node. Every move lowers that sum, and none makes the spread worse, so the moves come to an end as long as the
-// streams stay as they are. It would be simpler to move a replica whenever one of the two loads improves, but then
-// the next plan could move it back for the sake of the other.
+// A node has two loads: its number of replicas, and the fill of its disk. A move has a gain if it lowers the sum of the
+// squares of all these loads. No move may worsen the stream's spread, which is how well its replicas are separated over
+// regions, zones and hosts. A balancing move thus always lowers that sum, and gives no reason for a later move to
+// repair the spread. So the moves come to an end, as long as the streams stay as they are. It would be simpler to move
+// a replica whenever one of the two loads improves, but then the next plan could move the replica back for the sake of
+// the other load.
 //
-// Some moves are urgent, and need no gain. A node whose replicas have grown into its margin of free space hands over
-// large replicas. Those do not come back, since a move for balance requires a wider margin. Small replicas free no
-// space, so they stay until the node is about to refuse their appends. Only urgent moves may take a majority to
-// another region, or begin while the nodes are slow.
+// Some moves are urgent, and need no gain. Each node should keep some free space for its replicas to grow, its margin
+// (see room.go). If the replicas have grown into that margin, the node hands large replicas to other nodes. Those
+// replicas do not come back, because a balancing move must leave a wider margin on its target. Moving a small replica
+// frees hardly any space, so small replicas stay until the node is about to refuse their appends. Only urgent moves may
+// take a stream's majority to another region, or begin while the nodes are slow.
 func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 	share, large := t.shareOf(d), t.sizes.Of[d.ID] > smallBytes
 	for _, m := range d.Config.Members {
@@ -185,7 +188,8 @@ func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 		urgent, margin := large && from.isOvergrown(), balanceMargin
 		if !large && from.nearlyFull {
 			urgent = true
-			// A consumer's log keeps the wider margin. Otherwise it would seem to fit on another full node.
+			// A consumer's log may use a disk's reserve, so it still requires the wider margin on its target. Otherwise
+			// the log would seem to fit on another full node.
 			if !d.usesReserve() {
 				margin = noMargin
 			}
@@ -206,13 +210,14 @@ func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 	return nil, false
 }
 
-// isOvergrown reports whether the replicas that stay on a node have grown into its margin.
+// isOvergrown reports whether the replicas that stay on a node have grown into the free space that the node should
+// keep for their growth.
 func (s *site) isOvergrown() bool {
 	return s.measured && s.capacity < (beginReserves-1)*s.reserve+float64(1+growthMargin)*s.bytes
 }
 
 // movedOff returns the members of d with the given node replaced by another one. ok is false if no node has room for
-// the replica without making the spread worse.
+// the replica, other than nodes that would leave the replicas less well separated over regions, zones and hosts.
 func (t *topology) movedOff(d *Desc, from replication.NodeID, m margin) (members []replication.NodeID, ok bool) {
 	r := request{Desc: d, replicas: len(d.Config.Members), keep: true, without: []replication.NodeID{from}, margin: m}
 	members, shortage := t.place(r)
@@ -227,7 +232,8 @@ func (t *topology) gainOf(share load, from, to *site) float64 {
 }
 
 // gain returns the benefit of moving a share of the load from one node to another. Each node's load changes by step,
-// so their difference shrinks by twice that. The result is above 0 if the benefit exceeds the margins.
+// so their difference shrinks by twice that. The result is above 0 if the benefit exceeds replicasMargin and
+// fillMargin.
 func gain(share, from, to, step load) float64 {
 	return share.replicas*(from.replicas-to.replicas-step.replicas-replicasMargin) +
 		share.fill*(from.fill-to.fill-step.fill-fillMargin)

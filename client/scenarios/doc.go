@@ -22,4 +22,6 @@
 // entry N. It has resumed when all have VERSION, and ends with the next. If SECOND_FOLLOWER is an entry's id, a
 // silent follower from there runs in the same client as follow or key. An error is printed as "error KIND", and
 // the orderly end after SIGTERM as "stopped".
+//
+// To test it: .ci/run packages scenarios
 package scenarios

@@ -7,6 +7,8 @@
 // A goroutine in a short system call does not count as idle. So while requests are frequent, one goroutine sleeps in
 // the kernel, on a processor of the runtime that is added for it. The monitor then behaves as in any busy process. Only
 // speed depends on this: walle bench --demo one shows the context switches.
+//
+// To test it: go test ./internal/sysmon
 package sysmon
 
 import (

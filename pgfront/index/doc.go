@@ -5,10 +5,10 @@
 //	                                            └────▶ keys.Definition, for the builder
 //	relation.Lookup ──Translator──▶ keys.Filter
 //
-// To test it: go test ./pgfront/index ./pgfront ./sqltests
-//
 // The unique key of a table adds an index of the same kind (derived.go).
 //
 // An index hides no entry as long as the builder and a query agree on the value of each entry, and on its hash and rank
 // (value.go, rank.go). Everything that this agreement depends on is part of the index's fingerprint (registry.go).
+//
+// To test it: go test ./pgfront/index ./pgfront ./sqltests
 package index

@@ -8,21 +8,22 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// inputKind is the kind of an input to one part of a world.
+// inputKind is the kind of an input to one part of a world. A world is one state of the whole cluster, and its parts
+// include the nodes and the claims (see doc.go). In the comments below, arg is the field of that name in input.
 type inputKind uint8
 
 const (
-	inDeliver   inputKind = iota // message arg arrives
-	inTimer                      // its next timer fires
-	inClock                      // its clock is set to tick arg
+	inDeliver   inputKind = iota // the message with the number arg arrives
+	inTimer                      // the part's next timer fires
+	inClock                      // the part's clock is set to tick arg
 	inSync                       // the first arg pending writes of a node become durable
 	inCrash                      // a node crashes; its first arg pending writes survive
 	inPropose                    // a claim's owner appends its next group
-	inRelease                    // gives the lease back
-	inTrim                       // trims all that is committed
-	inDie                        // its node dies for good
-	inBegin                      // it begins, at tick arg
-	inConfigure                  // it hears of configuration arg
+	inRelease                    // a claim's owner gives the lease back
+	inTrim                       // a claim's owner trims all committed entries
+	inDie                        // a claim's node dies for good
+	inBegin                      // a claim begins; arg has the tick and the configuration
+	inConfigure                  // the part hears of configuration arg
 )
 
 type input struct {
@@ -32,16 +33,16 @@ type input struct {
 
 // effect is the result of an input to a part.
 type effect struct {
-	next    uint32
-	sends   []uint32
-	denied  uint64
+	next    uint32   // the number of the part's new state
+	sends   []uint32 // the numbers of the messages that the part sends
+	denied  uint64   // bit set of groups that were answered as not applied
 	acked   replication.EntryID
 	failure *Failure
 }
 
-// memo stores the effects of inputs on one state of a part. Machines are pure functions, so no effect has to be
-// computed twice. Deliveries are the most frequent inputs. Their effects are indexed by the message's number among
-// the messages for the same receiver.
+// memo stores the effects of inputs on one state of a part. The protocol's state machines are pure functions, so no
+// effect has to be computed twice. Deliveries are the most frequent inputs. Their effects are indexed by the message's
+// number among the messages for the same receiver.
 type memo struct {
 	delivered atomic.Pointer[[]atomic.Pointer[effect]]
 	mu        sync.Mutex
@@ -195,7 +196,8 @@ func (x *explorer) begin(i, config int, tick uint32) *effect {
 	})
 }
 
-// assertions turns a broken invariant into the effect of the step that found it.
+// assertions must be deferred. If a state machine panics because of a broken invariant, assertions sets *e to an effect
+// that reports the failure.
 func assertions(e **effect) {
 	switch v := recover().(type) {
 	case nil:
@@ -217,8 +219,8 @@ func (x *explorer) putNode(n *node) uint32 {
 	})
 }
 
-// putClaim stores a claim. Of an ended claim it keeps only the way it ended, because the claim
-// takes no more input.
+// putClaim stores a claim. An ended claim takes no more input, so all claims that have ended in the same way count as
+// one state.
 func (x *explorer) putClaim(c *claim) uint32 {
 	d := digestOf(c)
 	if c.ended() {

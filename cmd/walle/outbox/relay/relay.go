@@ -1,8 +1,10 @@
 package relay
 
-// Table is a session in PostgreSQL.
+// Table is a session in PostgreSQL, with access to the outbox table. PostgreSQL also stores the relay's State and one
+// batch: the rows that the relay has last taken from the outbox table.
 type Table interface {
-	// Load returns the state and the stored batch. They may not be durable, or may come from a deposed primary.
+	// Load returns the state and the stored batch. The result might not be durable yet, and might come from a deposed
+	// primary.
 	Load() (State, Batch, error)
 	// Save replaces the state and the stored batch, and returns once they are durable. It fails if the state is not
 	// the one that this session has last loaded or written. After an error, the outcome is unknown.
@@ -18,12 +20,14 @@ type Table interface {
 type Stream interface {
 	// Renew fails if there has been a later claim.
 	Renew() error
-	// Mark returns the mark of an entry up to the claim's tail.
+	// Mark returns the id, the term and the time of an entry, which together identify the entry (see the type Mark).
+	// The entry must not lie beyond the claim's tail, which is the stream's last entry at the time of the claim.
 	Mark(entry int64) (Mark, error)
-	// Stage checks a batch, and buffers it as the entries that follow the given entry id. Either the last entry is
-	// committed with the returned mark, or none of the entries is appended.
+	// Stage checks a batch, and buffers it as the entries that follow the given entry id. It returns the Mark that the
+	// last of these entries is going to have. Either that entry is committed with exactly this Mark, or none of the
+	// entries is appended.
 	Stage(after int64, batch Batch) (Mark, error)
-	// Commit appends the staged entries. After an error, the next claim decides the outcome.
+	// Commit appends the staged entries. After an error, the outcome is unknown until the next claim of the stream.
 	Commit() error
 }
 
@@ -66,8 +70,8 @@ func (r Relay) Resume() (State, error) {
 	return State{}, r.conflict(state)
 }
 
-// Move moves one batch, and reports whether there was one. If not, it drops the stored batch, so that PostgreSQL keeps
-// no values of rows that have arrived.
+// Move moves one batch, and reports whether the table had any rows. If the table had none, Move drops the stored batch,
+// so that PostgreSQL keeps no values of rows that are in the stream already.
 func (r Relay) Move(state State) (_ State, moved bool, err error) {
 	batch, err := r.Table.Peek()
 	if err != nil {
@@ -82,7 +86,7 @@ func (r Relay) Move(state State) (_ State, moved bool, err error) {
 	return state, true, err
 }
 
-// Forget drops the stored batch of a state from Resume or Move. If there is none, it writes nothing.
+// Forget drops the stored batch. The state must come from Resume or Move. If no batch is stored, Forget writes nothing.
 func (r Relay) Forget(state State) (State, error) {
 	if state.After == state.End {
 		return state, nil
@@ -109,13 +113,14 @@ func (r Relay) Accept() (State, error) {
 	return r.deliver(state, batch, r.Table.Save)
 }
 
-// load returns a state that no later relay has written. Without the renewal:
+// load returns the stored state and batch. It renews the claim after reading them, which proves that no later relay has
+// written them. Without the renewal, this could happen:
 //
-//  1. A claims at tail 5, and is paused.
-//  2. B claims, and relays up to entry 9.
-//  3. A loads B's state, and concludes that the stream has lost four entries.
+//  1. Relay A claims the stream, which ends at entry 5, and is then paused.
+//  2. Relay B claims the stream, and relays up to entry 9.
+//  3. Relay A loads B's state, and concludes that the stream has lost four entries.
 //
-// Comparing terms would not do, because those of a stream that is brought back from snapshots go backwards.
+// Comparing terms would not do, because a stream's terms go backwards if its cluster is restarted from disk snapshots.
 func (r Relay) load() (State, Batch, error) {
 	state, batch, err := r.Table.Load()
 	if err != nil {

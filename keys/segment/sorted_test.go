@@ -87,7 +87,7 @@ func checkSorted(t *testing.T, dir Dir, s Segment, want []rankedEntry) {
 			}
 			begin, end := r.Locate(&wanted)
 			if got := r.AppendSorted(nil, begin, end, s.First()+1, s.Last.ID); !slices.Equal(got, ids) {
-				t.Fatalf("%s: %x has the entries %v, want %v", s.Name(), wanted, got, ids)
+				t.Fatalf("%s: %v has the entries %v, want %v", s.Name(), wanted, got, ids)
 			}
 		}
 	}

@@ -69,7 +69,7 @@ func (a access) checkRefuses(ctx context.Context, host string) error {
 	}
 	cfg.Password = "wrong"
 	if cfg.TLSConfig != nil {
-		cfg.TLSConfig.Certificates = nil
+		cfg.TLSConfig.Certificates = []tls.Certificate{} // with nil, pgx would load sslcert, which is a proof too
 	}
 	conn, err := pgx.ConnectConfig(ctx, cfg)
 	if err == nil {

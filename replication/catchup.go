@@ -5,8 +5,12 @@ import "time"
 // leftBehind reports whether the other replicas probably have entries that no writer will send to this one: either it
 // is a new member that no claim has reached, or the last claim was released before this log was complete. A claim
 // needs only a majority, so a short claim, like that for a change of members, often ends that way
-// (testdata/members/left_behind).
+// (testdata/members/left_behind). A restarted replica may also learn from another member that a claim has come and gone
+// while it was down (testdata/commit/restart_behind).
 func (r *Replica) leftBehind() bool {
+	if r.restarted && r.measure.unclaimed {
+		return true
+	}
 	if r.state.Promised == 0 {
 		return r.config.Number > 1
 	}

@@ -39,6 +39,9 @@ type measure struct {
 	pause   time.Duration
 	answers []measured
 	unsure  bool // this replica or another one may be behind, even if all members have answered
+
+	linked    bool // a link of the node has changed since the replica was made
+	unclaimed bool // a member has answered the latest probe with a higher commit, and no claim holds the stream there
 }
 
 // LinkChanged tells a Replica that a network link of its node has come up or gone down. A writer may have been at the
@@ -47,7 +50,7 @@ type LinkChanged struct{}
 
 func (LinkChanged) input() {}
 
-func (m *measure) endPause() { m.at, m.unsure = 0, true }
+func (m *measure) endPause() { m.at, m.unsure, m.linked = 0, true, true }
 
 type measured struct {
 	node  NodeID
@@ -58,6 +61,9 @@ type measured struct {
 // measureDue returns when the replica next probes the other members.
 func (r *Replica) measureDue() Time {
 	switch {
+	case r.restarted && r.measure.linked && len(r.config.Nodes()) > 1:
+		// The replica may have missed entries while it was down. It waits for LinkChanged, because its node paces those.
+		return max(r.measure.at, r.heardAt.Add(measureAfter))
 	case r.flush > r.commit && r.unread:
 		return max(r.measure.at, r.heardAt.Add(measureUnreadAfter))
 	case r.flush > r.commit:
@@ -81,7 +87,7 @@ func (r *Replica) continueMeasure(now Time, out *Output) {
 		}
 	}
 	m.pause = min(2*max(m.pause, shortest), longest)
-	m.at, m.unsure = now.Add(r.staggered(m.pause)), false
+	m.at, m.unsure, m.unclaimed = now.Add(r.staggered(m.pause)), false, false
 	m.answers = append(m.answers[:0], measured{r.self, r.durableTerm(), r.flush})
 	r.askOthers(Probe{}, out)
 	r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID)) // enough if there is only one member
@@ -112,6 +118,9 @@ func (r *Replica) measured(now Time, env Envelope, m Status, out *Output) {
 		r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID))
 		r.trim.wanted = max(r.trim.wanted, m.First)
 		r.offerSummary(now, env, m, out)
+	}
+	if m.Commit > r.commit && m.Remaining == 0 {
+		r.measure.unclaimed = true
 	}
 	// A writer that holds a lease brings this replica up to date itself. If the replica adopted a Summary first, that
 	// writer would have to rise to a new term.

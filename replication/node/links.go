@@ -17,16 +17,17 @@ const (
 
 // watchLinks tells all replicas when a link has come up or gone down, until the node stops. Any link may matter to
 // any replica, because a writer need not run on a member. All changes during one sweep are handled by a single next
-// sweep, so a flapping link does not increase the rate.
+// sweep, so a flapping link does not increase the rate. The first sweep is for the links that came up while the node
+// was restoring its replicas.
 func (n *Node) watchLinks() {
-	for changed := n.config.Links(); ; {
+	for {
+		changed := n.config.Links()
+		n.sweep()
 		select {
 		case <-changed:
 		case <-n.stopping:
 			return
 		}
-		changed = n.config.Links()
-		n.sweep()
 	}
 }
 

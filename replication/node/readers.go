@@ -24,11 +24,15 @@ type readers struct {
 	pressure   *pressure
 	headroom   *headroom
 	jobs       *queue[readJob]
-	background *queue[readJob] // reads that may be delayed
-	rate       int             // limits those reads, in bytes a second; 0 is no limit
+	background *queue[readJob]  // reads that may be delayed
+	rate       int              // limits those reads, in bytes a second; 0 is no limit
+	nextAt     replication.Time // when the rate allows the next of those reads
 	stopping   <-chan struct{}
 	fail       func(error) // stops the node
 }
+
+// rateCredit is how much lost time background reads may make up for, by exceeding their rate.
+const rateCredit = 50 * time.Millisecond
 
 // readPauses holds the length of the pause before each retry of a failed read.
 var readPauses = [...]time.Duration{10 * time.Millisecond, 100 * time.Millisecond, time.Second}
@@ -79,7 +83,8 @@ func (r *readers) runBackground() {
 			return
 		}
 		done, err := replication.ReadDone{Ref: j.read.Ref}, error(nil)
-		late := r.clock.Now() > j.read.Until
+		began := r.clock.Now()
+		late := began > j.read.Until
 		if !late {
 			done, err = r.read(j.read)
 		}
@@ -90,17 +95,19 @@ func (r *readers) runBackground() {
 		j.owner.shard.inbox.putRead(readAnswer{owner: j.owner, done: done})
 		if !late {
 			now, bytes := r.clock.Now(), sizeOf(done.Entries)
-			r.wait(max(r.pressure.pause(now), r.headroom.pause(now, bytes), r.timeFor(bytes)))
+			r.wait(max(r.pressure.pause(now), r.headroom.pause(now, bytes), r.ratePause(began, now, bytes)))
 		}
 	}
 }
 
-// timeFor returns how long the bytes of a background read take at its rate.
-func (r *readers) timeFor(bytes int) time.Duration {
+// ratePause charges a background read to the rate, and returns how long the next one has to wait. The time of the
+// read itself counts, and so does a short delay before it, such as that of a late timer or of the asker's disk.
+func (r *readers) ratePause(began, now replication.Time, bytes int) time.Duration {
 	if r.rate == 0 {
 		return 0
 	}
-	return time.Duration(bytes) * time.Second / time.Duration(r.rate)
+	r.nextAt = max(r.nextAt, began.Add(-rateCredit)).Add(time.Duration(bytes) * time.Second / time.Duration(r.rate))
+	return r.nextAt.Sub(now)
 }
 
 // wait waits for d; false if the node stops.

@@ -118,13 +118,13 @@ func (s script) run(ctx context.Context, t *turn) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	latencies, used, err := t.runSessions(ctx, append(list, s.beside...), func(client *session, end time.Time) ([]time.Duration, error) {
+	_, used, err := t.runSessions(ctx, append(list, s.beside...), func(client *session, end time.Time) ([]time.Duration, error) {
 		if slices.Contains(s.beside, client) {
 			return nil, insertPaced(client, end)
 		}
 		return client.run(end)
 	})
-	return used.rateFigures(s.title+", "+string(s.mode), len(latencies)), err
+	return used.rateFigures(s.title+", "+string(s.mode)), err
 }
 
 // runOnce needs no context, since dial closes the connection.

@@ -56,17 +56,17 @@ func (j jobs) run(ctx context.Context, t *turn) (_ []figure, err error) {
 			return nil, err
 		}
 	}
-	var asked, done atomic.Int64
-	used, err := t.inSlices(ctx, workers, func(i int, end time.Time) error {
+	var asked atomic.Int64
+	used, err := t.inSlices(ctx, workers, func(i int, end time.Time) (done int, err error) {
 		// No worker asks for more than is left, so none waits at the end.
 		for time.Now().Before(end) && asked.Add(batchSize) <= int64(t.jobs) {
 			n, err := crew[i]()
 			if err != nil {
-				return fmt.Errorf("after %d jobs: %w", done.Load(), err)
+				return done, fmt.Errorf("after about %d jobs: %w", asked.Load(), err)
 			}
-			done.Add(int64(n))
+			done += n
 		}
-		return nil
+		return done, nil
 	})
-	return used.rateFigures(j.Title, int(done.Load())), err
+	return used.rateFigures(j.Title), err
 }

@@ -45,7 +45,7 @@ const commitAndChain = "COMMIT AND CHAIN"
 
 // fill creates a log with the given number of entries, and then runs statements on that log.
 func (c *sqlClient) fill(ctx context.Context, log string, entries int, statements ...string) error {
-	if _, err := c.copyIn(ctx, log, copyText(entries)); err != nil {
+	if _, err := c.copyIn(ctx, log, copyText(entries, copyBytes)); err != nil {
 		return err
 	}
 	l, err := c.connect(ctx)

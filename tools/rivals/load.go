@@ -30,7 +30,7 @@ var (
 )
 
 var loadNames = []string{"one", "paced", "random", "sessions", "table", "window", "copy", "jobs", "locks", "queries", "statements", "keys",
-	"quiet", "busy", "followers", "commands", "catalogs", "python"}
+	"quiet", "busy", "followers", "commands", "catalogs", "python", "comeback"}
 
 // loadsNamed returns all loads if there are no names.
 func loadsNamed(names []string) (list []load, err error) {
@@ -44,6 +44,7 @@ func loadsNamed(names []string) (list []load, err error) {
 			"copy": {bulk{}}, "jobs": {leasedJobs}, "locks": {lockedJobs},
 			"queries": queries(), "statements": scripts(), "keys": inEachMode(keyEvents), "followers": {followers{}},
 			"quiet": quiet, "busy": busy, "commands": commands(), "catalogs": catalogs(), "python": pythonTasks(),
+			"comeback": {comeback{}, comeback{writerLeaves: true}},
 		}[name]
 		if l == nil {
 			return nil, fmt.Errorf("there is no load %q: there are %s", name, strings.Join(loadNames, ", "))
@@ -89,9 +90,9 @@ func (a appends) run(ctx context.Context, t *turn) ([]figure, error) {
 	}
 	all, used, err := t.runSessions(ctx, list, (*session).run)
 	if a.Cost {
-		return latencyFigures(a.Title, all, p50, p99), err
+		return append(latencyFigures(a.Title, all, p50, p99), used.processorFigures(a.Title)...), err
 	}
-	return used.rateFigures(a.Title, len(all)*list[0].entries), err
+	return used.rateFigures(a.Title), err
 }
 
 // warmUp runs the load named "window" for one turn. A new WALLE node is slower until it has allocated its memory and
@@ -146,7 +147,7 @@ func (bulk) run(ctx context.Context, t *turn) ([]figure, error) {
 	if !ok {
 		return nil, nil
 	}
-	text := copyText(t.rows)
+	text := copyText(t.rows, copyBytes)
 	awaitIdle(ctx, t.settle)
 	copied, err := c.copyIn(ctx, t.log, text)
 	if err != nil {

@@ -15,6 +15,7 @@
 //	turn      how the systems alternate
 //	load      the loads; session: the loop that keeps appends in flight
 //	paced     appends at a fixed rate or at random times, for their tail
+//	comeback  how long a server that was stopped takes to catch up
 //	jobs      the load of workers, and how each system serves it
 //	application, reads, followers
 //	          what applications send to streams with columns and keys
@@ -55,6 +56,7 @@ type options struct {
 	rows, jobs int
 	events     int
 	lines      int
+	missed     int
 	followers  int
 	loads      []string
 }
@@ -77,6 +79,7 @@ func main() {
 	flag.IntVar(&o.jobs, "jobs", 100_000, "the backlog of a turn of jobs or locks, which ends early if that is done")
 	flag.IntVar(&o.events, "events", 1_000_000, "how many rows queries, statements and keys read from")
 	flag.IntVar(&o.lines, "lines", 100_000, "how many rows a turn of commands appends or prints")
+	flag.IntVar(&o.missed, "missed", 300_000, "how many entries of 1 KiB the server of comeback misses")
 	flag.StringVar(&o.python, "python", "python3", "a `program` that has psycopg")
 	flag.IntVar(&o.followers, "followers", 1000, "how many sessions follow a key each")
 	flag.Usage = func() {

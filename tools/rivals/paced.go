@@ -13,10 +13,11 @@ import (
 type paced struct{}
 
 func (paced) run(ctx context.Context, t *turn) ([]figure, error) {
-	interval := func() time.Duration { return time.Second / time.Duration(t.rate) }
-	latencies, err := t.runOpenLoop(ctx, 1, interval)
+	latencies, err := t.runOpenLoop(ctx, 1, t.pacedInterval)
 	return latencyFigures(fmt.Sprintf("%d appends a second", t.rate), latencies, p50, p99), err
 }
+
+func (o *options) pacedInterval() time.Duration { return time.Second / time.Duration(o.rate) }
 
 // random is a load of many independent clients: each session appends at the times of a Poisson process. A server that
 // waits for such sessions, to make its batches larger, only delays the others.

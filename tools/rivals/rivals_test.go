@@ -90,23 +90,29 @@ func TestPaced(t *testing.T) {
 	})
 }
 
-// recorded is a load that notes each of its steps, and whose slices take 10 ms longer than they should.
+// recorded is a load that notes each of its steps, and whose slices take 10 ms longer than they should. Its second
+// slice stalls.
 type recorded struct{ steps *[]string }
 
 func (r recorded) run(ctx context.Context, t *turn) ([]figure, error) {
 	note := func(step string) { *r.steps = append(*r.steps, t.system.(*walle).program+step) }
 	note("+")
 	defer note("-")
-	used, err := t.inSlices(ctx, 1, func(_ int, end time.Time) error {
+	slices := 0
+	used, err := t.inSlices(ctx, 1, func(_ int, end time.Time) (int, error) {
 		note("")
 		time.Sleep(time.Until(end) + 10*time.Millisecond)
-		return nil
+		slices++
+		if slices == 2 {
+			time.Sleep(time.Second)
+		}
+		return 11, nil
 	})
-	return used.rateFigures("slices", 11), err
+	return used.rateFigures("slices"), err
 }
 
 // The slices of two systems must alternate, with each system first in turn. Neither system may prepare or clean up between
-// the other's slices, or be charged for them.
+// the other's slices, or be charged for them. One stall must not change a rate.
 func TestSlices(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var steps []string
@@ -116,8 +122,8 @@ func TestSlices(t *testing.T) {
 		if got, want := strings.Join(steps, " "), "a+ b+ b a a b b a a b b- a-"; err != nil || got != want {
 			t.Fatalf("got %s, want %s; error %v", got, want, err)
 		}
-		if a, b := figures[0][0].value, figures[1][0].value; a != 25 || b != 25 {
-			t.Errorf("the rates are %v and %v, want 25", a, b)
+		if a, b := figures[0][0].value, figures[1][0].value; a != 100 || b != 100 {
+			t.Errorf("the rates are %v and %v, want 100", a, b)
 		}
 	})
 }

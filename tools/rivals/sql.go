@@ -145,12 +145,12 @@ func (l sqlLink) awaitRows(want int) error {
 	}
 }
 
-// copyText returns random rows in COPY's text format.
-func copyText(rows int) []byte {
+// copyText returns rows of the given number of random bytes, in COPY's text format.
+func copyText(rows, size int) []byte {
 	var entry []byte
-	text, data := make([]byte, 0, rows*(2*copyBytes+4)), newNoise()
+	text, data := make([]byte, 0, rows*(2*size+4)), newNoise()
 	for range rows {
-		entry = data.appendTo(entry[:0], copyBytes)
+		entry = data.appendTo(entry[:0], size)
 		text = append(hex.AppendEncode(append(text, `\\x`...), entry), '\n')
 	}
 	return text

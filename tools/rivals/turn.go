@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -65,27 +66,35 @@ func (o *options) takeTurns(ctx context.Context, entrants []entrant, l load, log
 // A meter is a system that tells how much processor time its servers have used.
 type meter interface{ processorTime() time.Duration }
 
-// usage is what the slices of a turn have taken.
+// usage is what the slices of a turn have done and taken.
 type usage struct {
-	took time.Duration
+	done  int       // operations in all slices
+	rates []float64 // operations a second, for each slice
 	// processor includes the background work that the servers do during the slices of other turns. It is 0 unless the
 	// system is a meter.
 	processor time.Duration
 }
 
-// rateFigures returns the rate of count operations, and the processor time of each if that is known.
-func (u usage) rateFigures(title string, count int) []figure {
-	figures := []figure{{contest.Rate(title), float64(count) / u.took.Seconds()}}
-	if u.processor > 0 {
-		each := float64(u.processor.Microseconds()) / float64(count)
-		figures = append(figures, figure{contest.Cost(title+", processor time", "%.1f µs"), each})
+// rateFigures returns the rate of the median slice, and the processor time of an operation. The mean rate would be
+// mostly noise: when one system flushes, the disk that all of them share stalls for up to a second, in any system's slice.
+func (u usage) rateFigures(title string) []figure {
+	if u.done == 0 {
+		return nil
 	}
-	return figures
+	return append([]figure{{contest.Rate(title), contest.Median(u.rates)}}, u.processorFigures(title)...)
+}
+
+// processorFigures returns the processor time of an operation, if that is known.
+func (u usage) processorFigures(title string) []figure {
+	if u.processor == 0 {
+		return nil
+	}
+	return []figure{{contest.Cost(title+", processor time", "%.1f µs"), float64(u.processor.Microseconds()) / float64(u.done)}}
 }
 
 // inSlices runs the slices of the turn. In each slice, it calls the function work concurrently for the clients 0 to
-// clients-1.
-func (t *turn) inSlices(ctx context.Context, clients int, work func(client int, end time.Time) error) (u usage, err error) {
+// clients-1, which returns how many operations its client has done.
+func (t *turn) inSlices(ctx context.Context, clients int, work func(client int, end time.Time) (int, error)) (u usage, err error) {
 	processorTime := func() time.Duration { return 0 }
 	if m, ok := t.system.(meter); ok {
 		processorTime = m.processorTime
@@ -96,14 +105,21 @@ func (t *turn) inSlices(ctx context.Context, clients int, work func(client int, 
 	for range count {
 		awaitIdle(ctx, t.settle)
 		var group errgroup.Group
+		var done atomic.Int64
 		began := time.Now()
 		for i := range clients {
-			group.Go(func() error { return work(i, began.Add(t.duration/count)) })
+			group.Go(func() error {
+				n, err := work(i, began.Add(t.duration/count))
+				done.Add(int64(n))
+				return err
+			})
 		}
 		if err := group.Wait(); err != nil {
 			return u, err
 		}
-		u.took += time.Since(began)
+		if n := int(done.Load()); n > 0 { // a backlog of jobs may be finished
+			u.done, u.rates = u.done+n, append(u.rates, float64(n)/time.Since(began).Seconds())
+		}
 		t.pass()
 	}
 	u.processor = processorTime() - before
@@ -116,10 +132,10 @@ func (t *turn) runSessions(
 	ctx context.Context, list []*session, run func(s *session, end time.Time) ([]time.Duration, error),
 ) ([]time.Duration, usage, error) {
 	latencies := make([][]time.Duration, len(list))
-	u, err := t.inSlices(ctx, len(list), func(i int, end time.Time) error {
+	u, err := t.inSlices(ctx, len(list), func(i int, end time.Time) (int, error) {
 		more, err := run(list[i], end)
 		latencies[i] = append(latencies[i], more...)
-		return err
+		return len(more) * list[i].entries, err
 	})
 	return slices.Concat(latencies...), u, err
 }

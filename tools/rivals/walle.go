@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -37,6 +38,16 @@ func (w *walle) secondServer() system {
 	second, n := *w, w.nodes[1]
 	second.addr, second.url = n.SQL, n.URL()
 	return &second
+}
+
+func (w *walle) stopThird() (start func(context.Context) error, err error) {
+	up, err := w.nodes[2].Stop()
+	return func(context.Context) error { up(); return nil }, err
+}
+
+func (w *walle) hasCaughtUp(ctx context.Context, log string) error {
+	return w.holds(ctx, fmt.Sprintf(`SELECT count(*) = %d AND min(flush) = max(flush)
+		FROM walle.replicas WHERE stream = '%s' AND reached AND missing = 0`, servers, log))
 }
 
 // processorTime needs Linux, and is 0 elsewhere.

@@ -226,7 +226,7 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 }
 
 // trackSystem calls findSystem as soon as a refusal shows that the system stream has moved, until ctx ends. A read
-// would call findSystem only after their timeout, and a claim that moves to this node cannot wait that long for its
+// would call findSystem only after its timeout, and a claim that moves to this node cannot wait that long for its
 // look-up.
 func (c *Catalog) trackSystem(ctx context.Context) {
 	for {

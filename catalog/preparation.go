@@ -19,7 +19,7 @@ import (
 // A prepared commit that is no longer running is an orphan, and has to be abandoned. The commit's own node recognizes
 // an orphan because it is missing from the list of running commits. That covers an error, a cancel, a restart, and an
 // entry that arrives after its commit has given up. The other nodes assume that a commit is an orphan when its node
-// does not answer. If they are wrong, the commit only loses one attempt.
+// does not answer. If they are wrong, nothing is published, and the commit is retried or fails.
 type Preparations struct {
 	catalog *Catalog
 	running sync.Map // the state.CommitID of each Preparation that has not ended
@@ -147,7 +147,7 @@ func (ps *Preparations) AwaitUnmarked(ctx context.Context, id replication.Stream
 	if d, _ := ps.catalog.Snapshot().StreamByID(id); !d.Mark.IsSet() {
 		return nil
 	}
-	limit := context.Background() // apart from ctx, because reports of progress must not restart it
+	limit := context.Background() // not derived from ctx, because reports of progress must not restart the limit
 	if begin, ok := ctx.Value(lockWaitKey{}).(LockWait); ok {
 		var end func()
 		limit, end = begin(limit)

@@ -63,9 +63,9 @@ const (
 	reserveTimeout = 2 * time.Second
 )
 
-// Clear returns once no client holds a lease on the listed streams and consumers, and no client can get one before
-// End. It skips the logs that clients cannot claim, such as shared streams, and those that have lost their names
-// meanwhile.
+// Clear claims the listed streams and consumers, and returns once no client holds a lease on them. A client can claim
+// them again if the Vacancy's leases expire, which Renew detects. Clear skips the logs that clients cannot claim, such
+// as shared streams, and those that have lost their names meanwhile.
 func (v *Vacancy) Clear(ctx context.Context, list []state.Desc) error {
 	listed := make(map[replication.StreamID]bool)
 	list = slices.DeleteFunc(slices.Clone(list), func(d state.Desc) bool {

@@ -39,7 +39,7 @@ type Rows interface {
 	// the outcome is unknown, because the nameless tables are dropped after any error.
 	Fill(ctx context.Context, tables []state.DraftTable, nameless []state.Desc) error
 	// Try returns the existing stream, and the error that appending its rows would cause now. The stream is nil if the
-	// transaction has no rows for an existing stream.
+	// transaction has no rows for an existing stream, or if all of them would be skipped.
 	Try(context.Context) (*state.Desc, error)
 	// Append appends the rows for the existing stream. It is called after every commit that has been published. The
 	// parameter tables has the same meaning as in catalog.Committed.
@@ -138,7 +138,7 @@ func attempting(try func() error) error {
 // attempt holds the state for preparing and publishing a commit (steps 1 to 3 in the package comment).
 type attempt struct {
 	Commit
-	gentle, forced *Eviction
+	gentle, forced *Eviction // for the statements without FORCE, and for those with it
 
 	// Each call of run resets the following fields.
 	prepared *catalog.Preparation
@@ -192,8 +192,8 @@ func (a *attempt) plan(ctx context.Context) error {
 	for _, t := range a.trials {
 		t.chooseRules()
 	}
-	// Try the rows before any trial begins. Each abandoned trial counts against a table's limits, and a full quota can
-	// refuse a migration for hours.
+	// Try the rows before any trial begins. A full quota can refuse every retry of a migration for hours. Each retry would
+	// leave dropped trial rules in the table's schema, where they count against the limits of keys and checks.
 	if len(a.trials) > 0 {
 		if err := a.tryRows(ctx); err != nil {
 			return err
@@ -322,7 +322,8 @@ func (a *attempt) validate(ctx context.Context) error {
 			return err
 		}
 	}
-	// Even without trial rules, the sequencer must know the mark.
+	// Wait even for a table without trial rules. Once its sequencer knows the mark, it catches up with the catalog of
+	// each sender, and so enforces a new key before it takes a row that was made with that key.
 	if err := forTrials(a.trials, func(t *trial) error { return a.Sequencer.AwaitChecked(ctx, a.current(t.table)) }); err != nil {
 		return err
 	}

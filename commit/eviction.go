@@ -56,7 +56,7 @@ func (e *Eviction) Remove(ctx context.Context, r Removal) error {
 		}
 		var victims []state.Desc
 		if exists {
-			// if Victims fails, the guard reports that error later, without revealing a hidden stream.
+			// If Victims fails, the guard in removeOnce reports that error later, without revealing a hidden stream.
 			if list, err := r.Victims(d); err == nil {
 				victims = list
 			}

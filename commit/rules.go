@@ -6,8 +6,10 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// Rules are some rules of a table, by their indexes in Schema.Keys, Schema.Checks and Schema.Columns. NotNull also has each
-// new column with a volatile default, for which an existing row would have no value either.
+// Rules lists some rules of a table, by their indexes in Schema.Keys, Schema.Checks and Schema.Columns.
+//
+// NotNull also lists each new column with a volatile default, such as random(). An existing row would have no value in
+// that column. So the table has to be empty, as for a new NOT NULL column without a default.
 type Rules struct{ Keys, Checks, NotNull []int }
 
 // IsEmpty reports whether there is no rule.
@@ -28,7 +30,8 @@ func Unproven(before, after *state.Schema) (r Rules) {
 		}
 	}
 	for i, c := range after.Columns {
-		// This applies to a new column, for which the existing rows may have no value.
+		// A new column needs a test if the existing rows have no value for it, but should have one. An existing column
+		// needs a test only if it becomes NOT NULL.
 		isUnproven := c.Missing() == nil && (c.NotNull || c.First().IsComputed())
 		if i < len(before.Columns) {
 			isUnproven = c.NotNull && !before.Columns[i].NotNull

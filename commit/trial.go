@@ -14,17 +14,18 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A new key, check or NOT NULL is published only once all rows are known to satisfy it. Nothing locks the table meanwhile:
+// A new key, check or NOT NULL is published only once all rows are known to satisfy it. Appends go on meanwhile:
 //
 //  1. The table gets trial rules (state/trial.go). New statements apply a trial check, and the appends under way get time to
 //     arrive. The trial key of a large table is Building: the members index it, so that the sequencer will not have to scan.
-//  2. The checks become Fenced, and the keys stop Building. A trial that needs no time begins like that.
-//  3. Once the sequencer has heard of that, it takes no row that violates them (S10). The rows are tested.
+//  2. The trial checks become Fenced, and the trial keys stop Building. A rule that needs no wait begins in this state.
+//  3. Once the sequencer has heard of step 2, it takes no row that may violate the trial rules (rule S10 of package
+//     sequencer). Then the existing rows are tested.
 //
 // The rules that the commit drops stay in force all that time, since it drops them only when it is published.
 //
-// Writers do not know the commit's new columns yet, and all their rows show one constant in each of them. So a trial rule
-// has that constant in place of the column.
+// Writers do not know the commit's new columns yet. Their rows will show a constant in each new column: its default, or
+// null. So a trial rule has that constant in place of the column.
 
 const (
 	// appendGrace is how long step 1 waits for the appends that are under way. There is no wait for an empty table,

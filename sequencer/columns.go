@@ -56,7 +56,8 @@ func (p Planned) Then(began time.Time, columns *state.Schema) Planned {
 	return next
 }
 
-// lacks reports whether the rows were made without the check c, and the sequencer cannot test c by itself.
+// lacks reports whether the rows were made without the check c, and the sequencer cannot test c by itself. A dropped check
+// counts only if it is Fenced.
 func (p Planned) lacks(c state.Check) bool {
 	if c.Since <= p.after || (c.Dropped && !c.Fenced) {
 		return false

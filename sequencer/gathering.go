@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/internal/gather"
 )
 
-// gathering lets the next round of a Dispatcher wait for the eager workers that the last round has answered: see
-// package gather. The node cannot do that, as it does for a table, because it sees only one append for each round.
+// gathering delays the next round of a Dispatcher until the eager workers of the last round have called again, so that
+// they share one append. A worker is eager if it calls again soon after its answer: see package gather. For a table,
+// the replication layer does this waiting. It cannot do so here, because it sees only one append for each round.
 //
 // The sequencer's goroutine owns it, except that appended runs while that goroutine waits for the flight.
 type gathering struct {

@@ -48,7 +48,7 @@ type sequencer struct {
 	marks    marks
 	counter  *counter      // nil before the first draw
 	columns  *state.Schema // the stream's columns when the current batch arrived
-	mark     state.Mark    // the stream's mark when the current batch arrived
+	mark     state.Mark    // a prepared commit's mark on the stream at that time; unrelated to the field marks
 
 	// sendersVersion is the newest catalog version that a request has carried; see versions.compare.
 	sendersVersion replication.EntryID

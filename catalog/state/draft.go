@@ -150,7 +150,8 @@ func (s *Snapshot) Try(ch Change, by rights.OID) (*Snapshot, Outcome) {
 	d.changes++
 	d.bytes += len(EncodeChange(s.cluster, 0, ch))
 	f, e := s.fork(d), &replication.Entry{ID: s.version}
-	// Keep the schema's old timestamp. With a later one, rows that have missed an earlier change would go unnoticed.
+	// Date the change with the schema's old timestamp. A row records Schema.ChangedAt to tell which changes it was made
+	// with. With a later timestamp, the transaction's rows would seem to know changes of other sessions that they have missed.
 	switch ch := ch.(type) {
 	case *ColumnsRedefined:
 		e.AppendedAt = s.changedAt(ch.ID)

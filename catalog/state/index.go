@@ -46,7 +46,7 @@ type IndexMethod string
 const (
 	Hash  IndexMethod = "hash"  // a hash of each value
 	BRIN  IndexMethod = "brin"  // the least and the greatest value of each block of entries
-	BTree IndexMethod = "btree" // both what Hash stores and what BRIN stores
+	BTree IndexMethod = "btree" // what Hash and BRIN store, and a list of the entries sorted by value
 )
 
 // Limits of indexes.

@@ -20,6 +20,8 @@ import (
 // So the fold marks a change of such a stream, or of one of its consumers, as pending. While the mark lasts, the
 // statement does not succeed, and the fold refuses to give a lost name to another stream. Package control/enforcer
 // clears the mark once a majority of the members, and then the writer's node, know of the change.
+//
+// In this file, a mark is always a PendingChange. It is not the Mark of a prepared commit (prepared.go).
 
 // PendingChange marks a log that has changes of which its members may not know yet. It is never changed in place.
 type PendingChange struct {

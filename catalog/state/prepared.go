@@ -170,7 +170,8 @@ func publishedBy(c Change) CommitID {
 	return 0
 }
 
-// checkUnmarked returns a *MarkedError if a change has to wait for a commit other than its own.
+// checkUnmarked returns a *MarkedError if a change has to wait for another commit's mark. The parameter own is the commit
+// that the change publishes, or 0.
 func (s *Snapshot) checkUnmarked(c Change, own CommitID) error {
 	if len(s.preparations) == 0 {
 		return nil
@@ -259,9 +260,10 @@ func (f *Fold) prepare(e *replication.Entry, c *CommitPrepared) (all Outcome) {
 	return all
 }
 
-// mark marks one stream. If the stream is independent, the mark is a pending change, because the members confirm the
-// stream's definition to claims and sequencers. The exception is a Leaving mark on a stream that no client can claim.
-// Such a mark only keeps new consumers away, which the fold does by itself.
+// mark marks one stream. Claims and sequencers of an independent stream may ask only the stream's members, and not the
+// catalog. So the members have to learn of the mark, which makes it a pending change (pending_change.go). The exception
+// is a Leaving mark on a stream that no client can claim. Such a mark only keeps new consumers away, which the fold does
+// by itself.
 func (f *Fold) mark(e *replication.Entry, commit CommitID, m Marking) (out Outcome) {
 	d, exists := f.now.StreamByID(m.ID)
 	if !exists || d.Mark.IsSet() || d.tableSum() != m.From {
@@ -358,7 +360,7 @@ func (ch *CommitPrepared) format(c *coder) {
 
 func (ch *CommitAbandoned) format(c *coder) { fixed64(c, &ch.Commit) }
 
-// commit reads or writes a CommitID, which is the last field of each change that can publish a commit.
+// commit reads or writes the CommitID of a Mark, or of a change that can publish a commit. Formats before Version14 have none.
 func (c *coder) commit(id *CommitID) {
 	if c.as >= Version14 {
 		uvarint(c, id)

@@ -42,7 +42,7 @@ type Snapshot struct {
 	moving     sortedMap[replication.StreamID, *Desc] // the streams whose members are changing
 	// The field fewer holds the streams that are not moving, but lack replicas or have a reverted PendingMove.
 	fewer       sortedMap[replication.StreamID, *Desc]
-	keyed       sortedMap[replication.StreamID, *Desc] // the streams that have a key or an index
+	keyed       sortedMap[replication.StreamID, *Desc] // the named streams that have a key, an index or trial rules
 	byRuleName  sortedMap[string, streamIDs]           // streams by the names of their checks and keys
 	indexNames  sortedMap[string, *Desc]               // the stream of each index, by the index's name
 	indexIDs    sortedMap[IndexID, *Desc]              // the stream of each index, by the index's id
@@ -165,7 +165,7 @@ func (s *Snapshot) WithConstraint(name string) iter.Seq[Desc] {
 	}
 }
 
-// Keyed yields the streams that have a key or an index.
+// Keyed yields the streams that have a key, an index or trial rules (trial.go). It leaves out nameless tables.
 func (s *Snapshot) Keyed() iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		s.keyed.Scan(func(_ replication.StreamID, d *Desc) bool { return yield(*d) })

@@ -116,8 +116,8 @@ func (f *Fold) applyTables(e *replication.Entry, c *TablesChanged) Outcome {
 		return Outcome{Err: &ConflictError{}}
 	}
 	for i, d := range former {
-		// Use the table's description at the time of its drop, because alterTable may have taken back a name that the
-		// drop had passed on.
+		// The drop of a table has passed the names of its keys on to other tables already. But alterTable may have
+		// undone that, since it sets the indexes that the transaction saw. So pass the names on again.
 		if c.Tables[i].Dropped && f.now.cluster >= Version14 {
 			d = all.Tables[i].Desc
 		}

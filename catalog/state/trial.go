@@ -89,8 +89,9 @@ func (d *Desc) schemaAfterAbandon() *Schema {
 // withDroppedTrial adapts a change t, which was computed from d's schema without trial rules. It inserts the trial
 // rules, as dropped ones, before the new rules of t.
 //
-// The dropped checks stay Fenced, so the sequencer goes on refusing the rows that were made before them. The new
-// checks must not be Fenced instead: that would also refuse the rows in flight that have passed the trial.
+// The dropped trial checks stay Fenced, so the sequencer goes on refusing the rows that were made without them. Fencing
+// the new checks instead would refuse too much: a row in flight that has passed a trial check was still made without
+// the new check.
 func (d *Desc) withDroppedTrial(t TableChange) TableChange {
 	if !d.HasTrial() {
 		return t

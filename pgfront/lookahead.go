@@ -30,7 +30,7 @@ func (s *conversation) VisitFollowing(running sql.Statement, accept func(sql.Sta
 	return s.Reader().Offset()
 }
 
-// visitInput visits the messages that have arrived. It returns the offset after the last one that was accepted.
+// visitInput visits the messages that have arrived. It returns the input offset after the last accepted message.
 func (l *lookahead) visitInput() (until int64) {
 	s := l.conv
 	for s.Conn().HasInput() { // with TLS, the reader gets one record at a time

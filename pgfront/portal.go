@@ -64,7 +64,8 @@ func (s *conversation) newPortal(name string, p *prepared) *portal {
 // count charges the session for the portal. The parameter message is the size of the message that created the portal.
 // The portal's query accounts for its own rows.
 func (p *portal) count(s *conversation, message int) (err error) {
-	// The next unnamed portal replaces this one, and its message has already waited for memory.
+	// The unnamed portal is only counted against the role's quota. The next Bind replaces it, and its message has
+	// already waited for memory.
 	if p.name == "" && p.declared == nil {
 		return p.kept.Count(s.Account(), int64(message))
 	}

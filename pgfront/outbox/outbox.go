@@ -57,7 +57,7 @@ type Reply interface {
 	Write(out *wire.Buffer, err error)
 	// Size is about how many bytes Write adds. It must not change after Queue.
 	Size() int
-	// Abandon says that nobody will wait for the outcome, and returns the error that replaces it.
+	// Abandon is called when the outbox stops waiting for the outcome. It returns the error to send instead.
 	Abandon() error
 
 	ticket() *Ticket

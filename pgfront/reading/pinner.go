@@ -167,8 +167,9 @@ func (n *Node) findEnds(ctx context.Context, level engine.Consistency, streams [
 	return engine.AwaitAll(ctx, n.Engine.Ends.Ask(level, targets...))
 }
 
-// askFurther raises the consistency level to at least Nearby, so that the read asks other nodes in its region. A cut
-// needs that, because the ends that this node knows on its own lag by different amounts.
+// askFurther raises the consistency level to at least Nearby, so that the read asks other nodes in its region. A
+// consistent read of several streams (see package cut) needs that, because the ends that this node knows on its own lag
+// by different amounts.
 func (p *pinner) askFurther() { p.level = max(p.level, engine.Nearby) }
 
 // askAgain implements cut.Ask. It fails if a stream was renamed, for the reason given at pinner.pin.

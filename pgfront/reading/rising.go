@@ -9,8 +9,9 @@ import (
 )
 
 // MaybeLatest implements relation.Rising. It gives up if the transaction has rows of its own, or if the view may be
-// pinned again, because the index covers neither those rows nor later entries. It also gives up if the pin is torn,
-// because a scan of only the last entries would miss that error.
+// pinned again, because the index covers neither those rows nor later entries. It also gives up if the pin is torn: its
+// bounds may show a trim, but miss the appends before that trim. A full scan then fails, and a scan of only the last
+// entries would miss that error.
 func (v *streamView) MaybeLatest(ctx context.Context, x *relation.Index, count int, noNulls bool) (first int64, ok bool) {
 	r := v.found
 	if v.pin == nil || v.failure != nil || v.growing || v.pin.Torn || v.buffered > 0 || r.isNew() || !r.TakesLookups() {

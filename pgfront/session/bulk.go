@@ -20,8 +20,8 @@ func (s *Session) AddRowForSpool(g *Group, payload []byte) error {
 }
 
 // NoteSpooled empties the transaction's group after the COPY has written the group's rows to its spool. The parameter
-// rows is the total number of rows in the spool. The group keeps its witness, since the first row of any chunk can
-// serve as one.
+// rows is the total number of rows in the spool. The group keeps its witness (see Group.witness). All rows of a COPY
+// have the same kind of generated value, so the first row of any chunk can serve as the witness.
 func (s *Session) NoteSpooled(g *Group, rows int) {
 	s.tx.rowsKept.Release()
 	clear(g.payloads)

@@ -17,8 +17,9 @@ type cadence struct {
 	paused gather.Pause         // the client's pause before that append
 }
 
-// next notes an append, and returns the longer of the last two pauses. One short pause does not predict another: a random
-// arrival can follow closely by chance, and a worker asks for a job at once, but takes long to acknowledge it.
+// next notes an append, and returns the longer of the last two pauses, or 0 if either is unknown. One short pause does
+// not predict another: a random arrival can follow closely by chance, and a worker asks for a job at once, but takes
+// long to acknowledge it.
 //
 // A client that pipelines its appends makes no pause. A pause between appends to different streams does not count,
 // because the streams may be on different shards.

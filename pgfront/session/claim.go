@@ -29,7 +29,7 @@ type Claim struct {
 	dropping atomic.Bool   // the session itself is dropping the stream, so the claim's end is not a loss
 	permit   access.Permit // the right to append; the session's goroutine owns it
 
-	isAdmitted bool // as in SharedStream; the session's goroutine owns it
+	isAdmitted bool // a draft's commit has checked the quota, so skip that check; the session's goroutine owns it
 
 	// The following fields are used only for a consumer. The session's goroutine owns them.
 	reader   *consumer.Reader   // nil for a stream

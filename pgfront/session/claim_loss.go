@@ -41,15 +41,15 @@ func (w *claimWatcher) recordLoss(cause metrics.ClaimLoss) {
 		"term", uint64(c.Term()), "cause", string(cause), "token", !c.Attempt().IsZero())
 }
 
-// hasMoved asks the stream's members whether the program took over its lease in time, with a later claim attempt. A
-// node that was frozen sees an expired lease and a disconnected client before it hears of that attempt, although the
-// program was the leader the whole time.
+// hasMoved asks the stream's members whether the claim has moved: the same program took its lease over in time, with a
+// later claim attempt. A node that was frozen sees an expired lease and a disconnected client before it hears of that
+// attempt, although the program was the leader the whole time.
 func (w *claimWatcher) hasMoved() bool {
 	c, cfg := w.claim, w.node.cfg
 	if cfg.Catalog.Snapshot().ClusterVersion() < state.Version14 {
 		return false
 	}
-	// The call has a timeout of its own.
+	// A reign is one program's unbroken time as the leader, and may span several terms. The call has its own timeout.
 	reigns, _ := cfg.Engine.Status.Reigns(context.Background(), c.Stream(), c.Desc().Config)
 	return slices.ContainsFunc(reigns, func(r replication.Reign) bool { return r.FirstTerm <= c.Term() && c.Term() < r.LastTerm && r.Moves > 0 })
 }

@@ -54,8 +54,10 @@ func (s Driver) commitImplicit() {
 			r.resolve(nil, failure.Ended(ctx, c.Note(err)))
 		}
 	}
-	// If many writers share the session, waiting until each append has been accepted would keep the appends from being
-	// sent together. Such a session does not wait, and gets error 40001 if the term has just risen.
+	// A revisable reply shows a predicted term, which has to be corrected if the writer has just taken a greater one.
+	// So the session waits until the writer has accepted the append. If many writers share the session, that wait would
+	// keep their appends from being sent together. Such a session does not wait, and gets error 40001 if the term has
+	// changed.
 	if r.isRevisable() && !c.SharesSession() { // the messages are not final before the writer has accepted the group
 		start(func(ctx context.Context) error { return s.startGroup(ctx, nil, done) })
 		s.queueReply()
@@ -260,8 +262,8 @@ func (s *Session) startGroup(ctx context.Context, trace *engine.Trace, done func
 	}
 }
 
-// offer starts an append and waits until the writer has accepted or refused it. If the writer refuses it because the
-// term has risen, the callback done is not called.
+// offer starts an append and waits until the writer has accepted or refused it. The result risen means that the writer
+// has refused it because the writer now has a greater term than req.Stamp. The callback done is not called then.
 func (c *Claim) offer(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) (risen bool, err error) {
 	verdict := make(chan bool, 2) // room for two sends: from Taken and from the result
 	req.Taken = func() { verdict <- false }

@@ -110,8 +110,8 @@ func (c *Counters) setCurrent(d *state.Desc, number int64) {
 	c.current[StreamOID(d.ID)] = number
 }
 
-// move transfers currval() and lastval() from a new table's provisional id to its real id. If the new id is 0, move
-// forgets both values.
+// move transfers currval() and lastval() from a new table's provisional id to its real id. If the parameter to is 0,
+// move forgets both values.
 func (c *Counters) move(from, to replication.StreamID) {
 	number, drawn := c.current[StreamOID(from)]
 	if !drawn {

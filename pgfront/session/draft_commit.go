@@ -126,8 +126,9 @@ func (r *draftRows) Fill(ctx context.Context, tables []state.DraftTable, nameles
 	return nil
 }
 
-// startFill starts to append the rows of one new table. It leaves the transaction's group unchanged, so that the commit
-// can try again.
+// startFill starts to append the rows of one new table. The parameter nameless is the table as the commit has created
+// it, still without a name, so that other sessions cannot find it. startFill leaves the transaction's group unchanged,
+// so that the commit can try again.
 func (r *draftRows) startFill(ctx context.Context, t state.DraftTable, nameless state.Desc) submission {
 	s := r.draft.session
 	g := *s.tx.rowsOf(t.ID())
@@ -176,7 +177,9 @@ func (r *draftRows) Try(ctx context.Context) (*state.Desc, error) {
 			return nil, errRowsOutdated(t.After.Name)
 		}
 		marked, _ := s.node.cfg.Catalog.Snapshot().StreamByID(t.ID())
-		// The rows have already passed the checks that the table's trial rules represent.
+		// The committed catalog may now show temporary copies of the draft's new checks (the trial rules of package
+		// commit). The rows have already passed those checks, so the sequencer must not refuse the rows as older than
+		// the copies.
 		trial.planned = sequencer.PlannedAt(s.tx.statementTime, marked.Schema)
 	}
 	verdict, err := s.shared.try(ctx, trial).verdict(ctx)
@@ -186,7 +189,8 @@ func (r *draftRows) Try(ctx context.Context) (*state.Desc, error) {
 	return g.desc(), checkStoredIn(s.node, d.Snapshot(), g.desc())
 }
 
-// Append ends the draft, and ignores the loss of the client.
+// Append ends the draft, and appends the rows for the existing stream. The catalog changes are published by now, so the
+// append goes on even if the client disconnects.
 func (r *draftRows) Append(ctx context.Context, tables map[replication.StreamID]state.Desc) (err error) {
 	s := r.draft.session
 	for id, table := range tables {

@@ -96,7 +96,7 @@ func (t *Transaction) rowsOf(stream replication.StreamID) *Group {
 	return g
 }
 
-// count charges the session for another row.
+// count charges the session for another row, and for the groups saved in undo.
 func (n *newTables) count(a *memory.Account, payload []byte) error {
 	const step = 32 << 10
 	n.bytes += int64(len(payload) + RowOverhead)
@@ -210,8 +210,9 @@ func checkTrial(t state.DraftTable) error {
 		WithHint("COMMIT between the ALTER TABLE and the INSERT.")
 }
 
-// checkNulls is checkTrial for one row. The sequencer still refuses nulls for a CHECK (c IS NOT NULL) that the
-// transaction has dropped, so it would answer 40001 to every attempt. d may be nil.
+// checkNulls is checkTrial for one row. If the transaction has dropped a CHECK (c IS NOT NULL), the sequencer still
+// enforces that check until the commit. It would answer 40001 for a row with a null, however often the client repeated
+// the transaction. d may be nil.
 func (d *draft) checkNulls(g *Group, payload []byte) error {
 	if d == nil || g.shared == nil {
 		return nil

@@ -64,7 +64,8 @@ func (s Driver) Close(err error) {
 		s.node.cfg.Logger.Warn("disconnected a client that follows a stream and does not read",
 			"pid", s.pid, "client", s.conn.RemoteAddr(), "role", s.user, "short_of_memory", told == ErrStuck)
 		var unsent memory.Charge
-		// The unsent bytes are counted only for the steward, which may close the connection early if memory is short.
+		// The unsent bytes are counted only for the server's steward, which disconnects stuck clients when memory is
+		// short. It may close this connection before the farewell has been sent.
 		_ = unsent.Count(s.account, s.out.box.Unsent())
 		if !s.out.box.SendFarewell(farewell.Bytes()) && told == ErrStuck {
 			s.conn.Reset()

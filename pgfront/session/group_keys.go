@@ -52,9 +52,9 @@ func (g *Group) rowsByKey(n int) map[state.KeyValue][]int {
 // the row itself.
 const keyBytes = 128
 
-// indexKeys must be called before rowsByKey on a group that lives as long as its transaction. It indexes the keys in
-// steps, and fails when there is no memory for more. A Go map never shrinks, so the transaction is charged for the
-// largest size that each stream's map has reached.
+// indexKeys indexes the keys of the first n rows of g. Call it before rowsByKey on a group that lives as long as its
+// transaction, because rowsByKey does not count memory. indexKeys works in steps, and fails when there is no memory for
+// more. A Go map never shrinks, so the transaction is charged for the largest size that each stream's map has reached.
 func (s *Session) indexKeys(g *Group, n int) error {
 	const step = 1024 // rows
 	if keysPerRow(g.desc().Schema) == 0 {

@@ -191,8 +191,8 @@ func (n *Node) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
 const ListTimeout = time.Second
 
 // refreshList refreshes the catalog before streams are listed, because the list must reflect every change made on any
-// node before the call. If the refresh fails, Doubt returns an error. If the arguments name some streams, and all of
-// those streams are independent, asking their members is enough.
+// node before the call. If the refresh fails, Doubt returns an error, unless the session's read_consistency accepts
+// lag. If the arguments name some streams, and all of those streams are independent, asking their members is enough.
 func (r *Resolver) refreshList(only ...state.Ref) {
 	if r.snapshot == nil || r.refreshed || r.listed {
 		return

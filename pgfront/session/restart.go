@@ -27,9 +27,10 @@ func (s *Session) restartPointAt(statement, output int) restartPoint {
 	return restartPoint{statement, output, s.out.flushes, s.batch.appends, s.slotChanges}
 }
 
-// OfferRestart is called before each statement of a Query. If the statement begins a transaction, it becomes the
-// point to which Restart returns. afterIrrevocable means that the previous statement ended a transaction by
-// committing early.
+// OfferRestart is called before each statement of a Query that has several. If the statement begins a transaction, it
+// becomes the point to which Restart returns. afterIrrevocable means that the previous statement cannot be rolled back,
+// and has therefore committed the work before it. A SET LOCAL outlasts that commit but not a rollback, so no restart is
+// offered then.
 func (s Driver) OfferRestart(statement int, afterIrrevocable bool) {
 	begins := !s.tx.isOpen() || (afterIrrevocable && !s.settings.HasLocal())
 	if begins && !s.tx.block && !s.tx.HasWork() && s.out.reply == nil {
@@ -40,8 +41,9 @@ func (s Driver) OfferRestart(statement int, afterIrrevocable bool) {
 // ForbidRestart says that the transaction has done something which must not happen twice.
 func (s Driver) ForbidRestart() { s.batch.restart = nil }
 
-// Restart rolls the transaction back and removes its results, if err says that it was overtaken and the client has seen
-// none of the results. It returns the index of the Query's statement at which to continue.
+// Restart rolls the transaction back and removes its results, if err says that the transaction was overtaken and the
+// client has seen none of the results. It returns the index of the Query's statement at which to continue. One Query
+// restarts at most maxRepetitions times.
 func (s Driver) Restart(err error) (statement int, ok bool) {
 	p := s.batch.restart
 	told, _ := errors.AsType[*pgerror.Error](err)

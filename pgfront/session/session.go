@@ -54,8 +54,8 @@ type Session struct {
 	ahead    ReadAhead
 
 	// reader reads the client's messages. While a statement runs, the protocol may read ahead on another goroutine to
-	// notice a disconnect, so the session must not use reader then. The exceptions are a pipelined INSERT and COPY
-	// FROM.
+	// notice a disconnect, so the session must not use reader then. The protocol does not read ahead during a pipelined
+	// INSERT or a COPY FROM.
 	reader *wire.Reader
 	// out has the messages that have yet to go to the outbox. It has a reply only while the transaction is implicit.
 	out Output

@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// A transaction appends to one existing stream. Rows that ON CONFLICT skips do not count, so a program can send the same
-// first rows for several tables at each start. When a statement names a second stream, there are two ways to go on:
+// A transaction appends to at most one existing stream. Rows that ON CONFLICT skips do not count, so a program can
+// insert the same initial rows into several tables each time it starts. When a statement names a second stream, there
+// are two ways to go on:
 //
 //	DropSkipped               the rows so far turn out to be skipped, so the group is free for the second stream
 //	OpenSpare, MustSkipAll    the group keeps its rows, and those of the statement have to be skipped
@@ -44,8 +45,8 @@ func (s *Session) DropSkipped(ctx context.Context, next *state.Desc) error {
 	return nil
 }
 
-// OpenSpare returns a group for the rows of one INSERT with ON CONFLICT, while the transaction's own group holds rows
-// of another stream (see AppendsElsewhere).
+// OpenSpare returns a temporary group for the rows of one INSERT with ON CONFLICT, while the transaction's own group
+// holds rows of another stream (see AppendsElsewhere). That spare group is only checked, and never appended.
 func (all *SharedStreams) OpenSpare(desc *state.Desc) (*Group, error) {
 	spare := new(Group)
 	_, err := all.openGroup(spare, desc, nil)
@@ -59,7 +60,7 @@ func (all *SharedStreams) MustSkipAll(ctx context.Context, p SharedInsert, spare
 	}
 	spare.SetRules(p, 0)
 	g, req := &all.session.tx.group, all.request(spare)
-	req.DryRun, req.Early = true, all.session.tx.block // as in try, but the marks stay with the group's table
+	req.DryRun, req.Early = true, all.session.tx.block // as in try, but without marking keys: see shared_marks.go
 	r, err := runningTrial{all.submit(ctx, spare, req)}.verdict(ctx)
 	if err == nil && !skipsAll(r) {
 		return g.errOtherStream(spare.desc())

@@ -125,8 +125,8 @@ func (t runningTrial) checkDuplicates(ctx context.Context) error {
 	return nil
 }
 
-// CheckInserted checks the rows that a statement of a transaction block has added to g, beginning at the index start.
-// It returns an error if the unique key or the version of such a row already exists.
+// CheckInserted checks the rows that a statement has added to g, beginning at the index start. It is for a transaction
+// block or a new table. It returns an error if the unique key or the version of such a row already exists.
 func (all *SharedStreams) CheckInserted(ctx context.Context, g *Group, start int) error {
 	if g.shared == nil || all.session.tx.deferred {
 		return nil
@@ -137,7 +137,7 @@ func (all *SharedStreams) CheckInserted(ctx context.Context, g *Group, start int
 	return all.try(ctx, g.trialFrom(start)).checkDuplicates(ctx)
 }
 
-// needsCheck reports whether CheckInserted has to ask the sequencer.
+// needsCheck reports whether the rows that begin at the index start need a trial. g must be for a shared stream.
 func (all *SharedStreams) needsCheck(g *Group, start int) bool {
 	_, keyed := g.desc().Schema.KeyIndex()
 	return !all.session.tx.deferred && (g.desc().Schema.HasFurtherKeys() || (keyed && g.mayConflict(start)))

@@ -21,8 +21,8 @@ import (
 // BEGIN, the transaction lasts up to a Sync, or to the end of a simple Query.
 //
 // What it appends is its group, and what it changes in the catalog is its draft. Both are kept here until the end.
-// For example, after BEGIN, CREATE TABLE t and INSERT INTO t, the draft has the table and the group has the row. No other
-// session sees either of them. COMMIT publishes both, and ROLLBACK only has to forget them.
+// For example, after BEGIN, CREATE TABLE t and an INSERT into an existing table, the draft has t and the group has the
+// row. No other session sees either of them. COMMIT publishes both, and ROLLBACK only has to forget them.
 //
 // PostgreSQL writes rows at once, and hides them until the commit. A log cannot do that: an appended entry has its id and is
 // final, and readers would have to wait behind an undecided one. So the transaction buffers its work, which limits
@@ -68,7 +68,7 @@ func (t *Transaction) StatementTime() time.Time { return t.statementTime }
 // Latest returns the statement that was last parsed, bound or run.
 func (t *Transaction) Latest() sql.Statement { return t.latest }
 
-// Group returns the rows for an existing stream. GroupOf returns the rows for a new table.
+// Group returns the rows for an existing stream. Use GroupOf if the stream may be a new table.
 func (t *Transaction) Group() *Group { return &t.group }
 
 // Reads returns what the transaction has pinned.
@@ -124,8 +124,8 @@ func (s *Session) countRow(payload []byte) error {
 
 // borrowForRows borrows memory for size bytes of rows in an implicit transaction. Such rows are usually appended at
 // once, and must not fail just because queries have filled the heap. But a client can also keep them in memory, by
-// delaying its Sync or the end of its COPY. So rows that wait for more input are refused if they exceed the memory
-// that loans are guaranteed, and the node is well over its limit.
+// delaying its Sync or the end of its COPY. So rows that wait for more input ask for a loan. They are refused only if
+// the loan is not granted, and the node is also well over its limit.
 func (s *Session) borrowForRows(size int64) error {
 	a := s.account
 	awaitsInput := !s.batch.isAtLast() || a.Borrowed(memory.Input) > 0 // a COPY has such a loan

@@ -10,10 +10,11 @@ import (
 	"github.com/walle-log/walle/query/memory"
 )
 
-// Between two messages, a COPY keeps the rows of its next chunk, the rows that wait for their numbers, and buffers as large
-// as its largest message or row. That is about a megabyte with ordinary rows, and the client may leave the COPY open for as
-// long as it likes. So the COPY counts this memory before each read. If the node is short of memory, the COPY writes its
-// rows to the spool early and drops its buffers. It neither waits nor fails for that.
+// Between two messages, a COPY keeps the rows of its next chunk, the rows that wait for their serial numbers, and
+// buffers as large as its largest message or row. That is about a megabyte with ordinary rows, and the client may leave
+// the COPY open for as long as it likes. So the COPY counts this memory before each read that may block. If the node is
+// short of memory, the COPY writes its rows to the spool early and drops its buffers. It does not wait for memory, but
+// it fails if the spool cannot take the rows.
 //
 // A COPY cannot drop some of its memory, such as the connection's buffer, and that memory adds up when a thousand COPYs
 // are open. So a COPY borrows that memory before it begins. The memory that is guaranteed for loans covers more than a

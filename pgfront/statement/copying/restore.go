@@ -156,9 +156,9 @@ func (p *Plan) restoreStream(ctx context.Context, client Client) (int64, error) 
 	return to.entries, nil
 }
 
-// fitLabels renames the counter of a restored table if its name is taken, for example by the original table.
-// nextval() must keep finding the original's counter. fitLabels returns an error if the cluster cannot store the
-// labels of the indexes yet.
+// fitLabels renames the counter of a restored table if its name is taken, for example by the original table. nextval()
+// must keep finding the original's counter. fitLabels returns an error if the indexes have labels, such as comments or
+// DESC, and the cluster's version cannot store labels yet.
 func (p *Plan) fitLabels(ctx context.Context, req *state.CreateRequest) error {
 	s := p.session
 	if req.Schema != nil && req.Schema.Check() == nil {

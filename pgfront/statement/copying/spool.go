@@ -55,8 +55,8 @@ func newCopySpool(s *session.Session) *copySpool {
 	return &copySpool{file: tempfile.NewSpool(s.Temp(), s.Settings().TempFileLimit())}
 }
 
-// write adds up to one chunk of rows, and keeps no reference to their memory. It writes in the background, so an
-// error may be returned only by the next write or read.
+// write adds up to one chunk of rows, and keeps no reference to their memory. It writes several rows in the background,
+// so an error may be returned only by the next write or read. A single row is written at once.
 func (sp *copySpool) write(payloads [][]byte) error {
 	if err := sp.await(); err != nil {
 		return err

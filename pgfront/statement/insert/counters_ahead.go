@@ -6,15 +6,16 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// A driver's executemany sends hundreds of INSERTs without waiting for their results, and a draw is a round trip. So an
-// INSERT asks the protocol what has arrived, and also draws for the INSERTs into the same table that directly follow it:
+// A driver's executemany sends hundreds of INSERTs without waiting for their results, and each draw of serial numbers
+// is a round trip to the sequencer. So an INSERT asks the protocol what has arrived, and also draws for the INSERTs
+// into the same table that directly follow it:
 //
 //	input   Bind Execute   Bind Execute   Bind Execute   Sync │ Bind Execute …
 //	        draws 7 to 9   takes 8        takes 9             │ has not arrived yet, and draws for itself
 //
-// The numbers are still in real-time order, because the draw happens after each of these statements was sent and
-// before it is answered. That does not hold for statements that arrive later, so they never get numbers left over
-// after an error.
+// The numbers are still in real-time order, because the draw happens after each of these statements was sent and before
+// it is answered. A statement that arrives after the draw lacks that guarantee, so it never gets numbers that are left
+// over after an error.
 
 // A lookahead draws at most 1/aheadShare of the column's range. Otherwise a few failed batches would use up a
 // smallserial.

@@ -31,7 +31,7 @@ type sharedInsert struct {
 // planSharedReturning finds out what RETURNING needs of the sequencer.
 func (p *Plan) planSharedReturning(rel *relation.Desc) {
 	isVersion := func(name string) bool { return p.given.version >= 0 && p.given.layout.Index(name) == p.given.version }
-	// This is also true for a reference to the whole row.
+	// isEntry also returns true for a reference to the whole row, which includes entry_id.
 	isEntry := func(name string) bool { return p.given.layout.Index(name) < 0 }
 	if rel.IsListedAsTable() {
 		isEntry = func(name string) bool { return slices.Contains(session.IDColumns[:reading.DataColumn], name) }

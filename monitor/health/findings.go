@@ -15,7 +15,7 @@ import (
 type Status int
 
 const (
-	Well     Status = iota // a finding with a Problem is then only a notice
+	Well     Status = iota // a finding with this status and a Problem is only a note
 	Degraded               // all streams take appends, but something needs attention now
 	Down                   // some or all streams cannot take appends
 )

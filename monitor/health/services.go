@@ -21,8 +21,8 @@ const (
 
 const (
 	vacantFor = time.Minute
-	// servicesEvery is the pause between two looks. It is long because each look wakes the owner goroutines of all
-	// these streams.
+	// servicesEvery is the pause between two passes over the streams of services. It is long because each pass wakes
+	// the goroutines that own those streams' replicas.
 	servicesEvery = 10 * time.Second
 )
 
@@ -47,7 +47,8 @@ type serviceWatch struct {
 // vacancy is a period in which a stream has no lease.
 type vacancy struct {
 	since time.Time
-	after replication.Term // the last term of the last reign. Another reign may begin and end between two looks
+	// The last term of the previous writer. It reveals a writer that has come and gone between two passes.
+	after replication.Term
 }
 
 func (w *serviceWatch) look(now time.Time, snapshot *state.Snapshot, self replication.NodeID, found chores) services {
@@ -85,7 +86,8 @@ func (w *serviceWatch) update(now time.Time, snapshot *state.Snapshot, self repl
 	w.found.Led = slices.Sorted(maps.Keys(led))
 }
 
-// noteVacancy records that a stream has no lease. The parameter last is zero if no claim is listed.
+// noteVacancy records that a stream has no lease. The parameter last is the reign (the period as writer) of the previous
+// writer, or zero if none is listed. v is the vacancy that the previous pass has found, if any.
 func (w *serviceWatch) noteVacancy(now time.Time, id replication.StreamID, last replication.Reign, v vacancy) {
 	if v.since.IsZero() || v.after != last.LastTerm {
 		v = vacancy{since: now, after: last.LastTerm}

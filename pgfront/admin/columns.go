@@ -194,7 +194,8 @@ func errNoValues(c *state.Column) error {
 		WithHint("Give it a constant DEFAULT. You can drop the default afterwards.")
 }
 
-// hasZonedDefault is maybeZonedDefault for a column of readAddedColumns.
+// hasZonedDefault reports whether a column that readAddedColumns has returned has a default that depends on the
+// appending session's time zone.
 func hasZonedDefault(s Session, c state.Column, def sql.ColumnDef) bool {
 	if c.Default == nil {
 		return false
@@ -222,7 +223,7 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 		actions = append(actions, sql.ColumnAction{Verb: sql.AddColumn, ColumnDef: def})
 		zoned = zoned || hasZonedDefault(s, req.Add[i], def)
 	}
-	if zoned { // such a column needs two definitions: see columnsEdit.add
+	if zoned { // such a column needs one default for the existing rows and another for new rows: see columnsEdit.add
 		return redefineColumns(ctx, s, name, actions)
 	}
 	for defs = slices.Clone(defs); len(defs) > 0; {

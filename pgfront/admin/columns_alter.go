@@ -66,8 +66,9 @@ func (a columnActions) apply(ctx context.Context, st *catalog.Statements, accept
 	return e, changed, judgeUnheard(explainColumns(a.stream, err))
 }
 
-// addTo applies the actions to a draft, and checks the existing rows against the new constraints. If the rows pass,
-// addTo calls the callback in its last argument, which may continue the check with later rows.
+// addTo applies the actions to a draft, which holds a transaction's uncommitted changes of the catalog. It also checks the
+// existing rows against the new constraints. If the rows pass, addTo calls its last argument, which may continue the
+// check with the rows that have arrived since.
 func (a columnActions) addTo(ctx context.Context, draft *commit.Draft, then func(*rowTest) error) error {
 	t := &rowTest{session: a.session}
 	defer t.close()
@@ -222,14 +223,16 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 			return err
 		}
 	}
-	if def.Default != nil { // if the default is computed, the first definition has its value for the existing rows
+	// readAddedColumns has replaced a default such as now() with the value that the existing rows show. New rows need
+	// the expression itself.
+	if def.Default != nil {
 		return e.setDefault(ctx, len(e.schema.Columns)-1, sql.ColumnAction{ColumnDef: def})
 	}
 	return e.checkDefaults()
 }
 
-// isEmpty reports whether the statement may assume that the table has never had a row. commit.Unproven has that
-// assumption confirmed later.
+// isEmpty reports whether the table has never had a row. It is false for other streams, and if the statement cannot check
+// rows. A row may still arrive before the commit, so commit.Unproven lists the new column among the rules to check.
 func (e *columnsEdit) isEmpty(ctx context.Context) (bool, error) {
 	if !e.canValidate || !e.schema.Table {
 		return false, nil

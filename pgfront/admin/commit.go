@@ -17,7 +17,7 @@ func refresh(ctx context.Context, s Session) (*state.Snapshot, error) {
 	return s.Cluster().Catalog.Refresh(ctx)
 }
 
-// Committed is the outcome of a draft whose changes the catalog has committed.
+// Committed is the outcome of a transaction whose draft, that is, its changes of the catalog, has been committed.
 type Committed struct {
 	// Unappended is as in commit.Result.
 	Unappended error

@@ -156,7 +156,8 @@ func errUndefinedIndex(name string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.UndefinedObject, "index \"%s\" does not exist", name)
 }
 
-// AlterIndex runs ALTER INDEX, which changes nothing.
+// AlterIndex runs ALTER INDEX with storage options. It only checks the name and the owner, and changes nothing. For
+// RENAME TO, see RenameRelation.
 func AlterIndex(ctx context.Context, s Session, stmt *sql.AlterIndex) error {
 	name, err := s.StreamName(stmt, stmt.Index)
 	if err != nil {

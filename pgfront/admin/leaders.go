@@ -48,7 +48,8 @@ func (e *eviction) remove(ctx context.Context, r commit.Removal) error {
 	return judgeLostName(e.session, explainOccupied(e.session, e.Remove(ctx, r), e.hint), e.force)
 }
 
-// clear returns once no other session can be the leader of any listed stream or consumer.
+// clear makes sure that no other session can be the leader of any listed stream or consumer. Without FORCE, it fails if
+// another session has a claim on one of them.
 func (e *eviction) clear(ctx context.Context, list []state.Desc) error {
 	return explainOccupied(e.session, e.Clear(ctx, list), e.hint)
 }

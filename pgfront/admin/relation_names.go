@@ -16,7 +16,7 @@ type relationKind uint8
 const (
 	noRelation relationKind = iota
 	streamRelation
-	createdIndex // the index of a CREATE INDEX, or of a further key
+	createdIndex // the index of a CREATE INDEX, or of a further key (a unique key other than the main one)
 	builtInIndex // on entry_id or on the stream's key
 	sequenceRelation
 )
@@ -46,7 +46,7 @@ func findRelation(s Session, name string) namedRelation {
 	return namedRelation{}
 }
 
-// furtherKey returns the key of which r is the index. After a restore, the two can have different names.
+// furtherKey returns the further key whose index is r. After a restore, a key and its index can have different names.
 func (r namedRelation) furtherKey() (state.FurtherKey, bool) {
 	listed, isKey := r.stream.ListedSchema().KeyNamed(r.name)
 	if !isKey || r.kind != createdIndex {
@@ -58,7 +58,8 @@ func (r namedRelation) furtherKey() (state.FurtherKey, bool) {
 // isRelation reports whether a stream, an index or a sequence has the given name.
 func isRelation(s Session, name string) bool { return findRelation(s, name).kind != noRelation }
 
-// checkNotIndexName refuses to give a stream the name of an index.
+// checkNotIndexName refuses to give a stream the name of a createdIndex. It does not consider the names of built-in
+// indexes and of sequences.
 func checkNotIndexName(ctx context.Context, s Session, name string) error {
 	isTaken := func(now *state.Snapshot) bool {
 		_, isIndex := now.StreamOfIndex(name)
@@ -81,7 +82,7 @@ func belongsToOther(s Session, table, name string) bool {
 	return r.kind != noRelation && r.stream.Name != table
 }
 
-// avoidKeyName gives the key of a new table another name if its default name is taken, for example by the key of a
+// avoidKeyName gives the main key of a new table another name if its default name is taken, for example by the key of a
 // renamed table.
 func avoidKeyName(s Session, req *state.CreateRequest) {
 	if schema := req.Schema; schema.Table && schema.IsUnique() && schema.KeyName == "" {

@@ -20,8 +20,8 @@ import (
 // This file has the statements about roles. Package catalog/rights implements their effects and their permission
 // checks.
 
-// changeRights applies edit to the roles and rights. The parameter takes is true if the change removes rights. In that
-// case the client is warned about nodes that have not learned of the change yet.
+// changeRights applies edit to the roles and rights. The parameter takes is true if the change removes rights. If some
+// nodes have not learned of such a change, the client gets a warning or an unknown outcome: see judgeUnheardRights.
 func changeRights(ctx context.Context, s Session, takes bool, edit func(*rights.Edit) error) error {
 	var notices []*rights.Error
 	var scope rights.Scope

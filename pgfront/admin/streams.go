@@ -55,7 +55,7 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 		return createStream(ctx, s, req)
 	}
 	c.checkSame = func(d state.Desc) error {
-		if stmt.OrAlter && !s.Sees(&d) { // the role learns no more than from CREATE STREAM
+		if stmt.OrAlter && !s.Sees(&d) { // reveal no more about a hidden stream than plain CREATE STREAM does
 			return cmp.Or[error](refusal, d.Ref().ErrorOf("create", engine.KindExists))
 		}
 		if stmt.OrAlter && stmt.Table {

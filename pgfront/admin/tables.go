@@ -23,7 +23,7 @@ func noticeAppendOnly(s Session, d state.Desc) {
 }
 
 // mustBeTable returns an error unless d is a table. It keeps a tool that replaces its tables from dropping a stream
-// of the same name. verb is the statement's first word.
+// of the same name. The parameter verb has the statement's words before TABLE, such as DROP or CREATE OR ALTER.
 func mustBeTable(d state.Desc, verb string) error {
 	if d.Schema.IsTable() {
 		return nil
@@ -82,7 +82,7 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable) error {
 	}
 	leaders := newEviction(s, stmt.Force)
 	defer leaders.End(ctx)
-	if s.Draft() == nil { // in a transaction, the commit does this
+	if s.Draft() == nil { // in a transaction, the commit ends the claims instead
 		if err := leaders.clear(ctx, consumers); err != nil {
 			return err
 		}

@@ -86,7 +86,7 @@ func (e *columnsEdit) validateKey(k state.FurtherKey) error {
 	return nil
 }
 
-// hasTwin reports whether another valid key has the columns of k. The rows then satisfy k, and its index exists.
+// hasTwin reports whether another valid key has the same columns as k.
 func hasTwin(k state.FurtherKey, among []state.FurtherKey) bool {
 	return slices.ContainsFunc(among, func(o state.FurtherKey) bool {
 		return o.Number != k.Number && !o.NotValid && slices.Equal(o.Columns, k.Columns)
@@ -127,7 +127,8 @@ func (e *columnsEdit) checkLostKeys(ctx context.Context) error {
 		WithHint("To drop it anyway, add CASCADE. To replace it by a key on the same columns, add that one first.")
 }
 
-// dropKeysOn drops the further keys that include a column, as PostgreSQL does when that column is dropped.
+// dropKeysOn drops the further keys (the unique keys other than the main one) that include a column, as PostgreSQL does
+// when that column is dropped.
 func (e *columnsEdit) dropKeysOn(column int) {
 	for _, k := range e.schema.FurtherKeys() {
 		if slices.Contains(k.Columns, column+1) {

@@ -136,7 +136,7 @@ type condition struct {
 type described struct {
 	*engine.Error
 	stream string // the quoted name, or a substitute for it
-	node   string // the node of the stream's writer; "" if unknown
+	node   string // the name of Error.Node, such as the writer's node or that of a damaged replica; "" if unknown
 	full   string // the disks that are full, "" if not known
 	remote bool   // this node is not a member of the stream
 }

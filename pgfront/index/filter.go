@@ -98,7 +98,7 @@ func rangeOf(l relation.Lookup) segment.Range {
 	return r
 }
 
-// Reach is a relation.Reach.
+// Reach implements relation.Reach with a range of ranks.
 type Reach struct {
 	Type  datum.OID // of the index
 	Ranks segment.Range

@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// A program that pages through rows with ties asks for (at, id) > ($1, $2), or for at > $1 OR (at = $1 AND id > $2). Both are
-// alternatives to the planner. A sort can narrow only a range that the whole look-up requires, so this file finds the range
-// that the alternatives imply: at >= $1.
+// A program that pages through rows with ties asks for (at, id) > ($1, $2), or for at > $1 OR (at = $1 AND id > $2). The planner
+// turns both into a look-up with alternatives (LookupAny). But a sort with a LIMIT can narrow only a range that the whole
+// look-up requires. So this file finds the range that the alternatives imply: at >= $1.
 
 var anyValue = segment.Range{High: segment.MaxRank, Null: true}
 
@@ -59,8 +59,9 @@ func impliedRange(l relation.Lookup, x *relation.Index) segment.Range {
 	return r
 }
 
-// joined returns one range that includes all the others. It returns anyValue if they leave a gap, whose entries a search would
-// list in vain. Only the first word of a rank counts for that, since the ranks of consecutive integers differ by 1 there.
+// joined returns the smallest range that includes all the given ranges. It returns anyValue if they leave a gap, because a
+// search would list the entries in the gap in vain. Two ranks count as adjacent if their first words differ by at most 1, as
+// those of consecutive integers do.
 func joined(ranges []segment.Range) segment.Range {
 	isEmpty := func(r segment.Range) bool { return r.Low.Compare(r.High) > 0 }
 	slices.SortFunc(ranges, func(a, b segment.Range) int { return a.Low.Compare(b.Low) })

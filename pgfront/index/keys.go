@@ -47,8 +47,9 @@ func (r *Registry) keyProgress(_ context.Context, q keyQuestion) keys.Progress {
 	return r.cfg.Keys.Progress(q.Stream, q.Index)
 }
 
-// AwaitKeys waits until the members of d have indexed its secondary unique keys at least up to the given entry. An
-// index is only an optimization, so AwaitKeys skips a member that does not answer or makes no progress.
+// AwaitKeys waits until the members of d have indexed its further keys (the unique keys other than the main one) at
+// least up to the given entry. An index is only an optimization, so AwaitKeys skips a member that does not answer or
+// makes no progress.
 func (r *Registry) AwaitKeys(ctx context.Context, d state.Desc, through replication.EntryID) {
 	var waiting sync.WaitGroup
 	for _, member := range d.Config.Nodes() {

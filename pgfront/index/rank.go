@@ -12,8 +12,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// rankOf returns the rank of a value that is not null. The rank of a text is its first 32 bytes. The rank of an array
-// is derived from its first element.
+// rankOf returns the rank of a value that is not null. A rank is a sort key of fixed size: a greater value never has a
+// lower rank, but different values may share one. The rank of a text is its first 32 bytes. The rank of an array is
+// derived from its first element.
 func rankOf(t datum.OID, v datum.Value) (r segment.Rank) {
 	switch v.Kind() {
 	case datum.KindString:

@@ -45,7 +45,7 @@ func (a *Authenticator) CheckBasic(ctx context.Context, from net.Addr, withTLS b
 	return actor, err
 }
 
-// strictHTTPRefusal returns why a strict node would refuse a request; nil if it would not.
+// strictHTTPRefusal returns why a strict node (see IsStrict) would refuse a request; nil if it would not.
 func strictHTTPRefusal(withTLS bool, proof Proof) error {
 	switch {
 	case !withTLS:

@@ -41,8 +41,8 @@ func (a *Authenticator) Insecure() uint64 {
 	return a.insecure.total
 }
 
-// tolerate takes the reason why a strict node would refuse the client, and normally returns that reason. With
-// AcceptInsecure, tolerate returns nil instead, and the login continues as on a node without certificates.
+// tolerate takes the reason why a strict node (see IsStrict) would refuse the client, and normally returns that reason.
+// With AcceptInsecure, tolerate returns nil instead, and the login continues as on a node without certificates.
 func (p *Pending) tolerate(reason error) error {
 	if !p.auth.cfg.AcceptInsecure {
 		return reason

@@ -23,8 +23,8 @@ var (
 	errNoProof = errors.New("it has no certificate, and its role no password")
 )
 
-// authenticate decides whether a client is the role that it names, and sets p.proof. A remote client is left to
-// the nodes of the other cluster.
+// authenticate decides whether a client is the role that it names, and sets p.proof. A remote client is one that asks
+// for another cluster, and is left to that cluster's nodes to authenticate.
 func (p *Pending) authenticate(startup Startup, remote bool) error {
 	p.proof = ProofNone
 	if p.auth.cfg.Certificates != nil && p.tls == nil {
@@ -35,7 +35,7 @@ func (p *Pending) authenticate(startup Startup, remote bool) error {
 	switch {
 	case remote:
 		return nil
-	case !startup.relayed() && p.auth.isLocalWalle(p.conn.RemoteAddr(), startup.User): // a relay may be on this machine too
+	case !startup.relayed() && p.auth.isLocalWalle(p.conn.RemoteAddr(), startup.User): // a relay on this machine is no local client
 		p.proof = ProofLoopback
 		return nil
 	case p.tls == nil:

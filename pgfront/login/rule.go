@@ -52,8 +52,8 @@ func (a *Authenticator) isLocalWalle(from net.Addr, user string) bool {
 	return err == nil && addr.Addr().IsLoopback()
 }
 
-// errPasswordPending refuses logins after the node first reaches a majority, until the password of the role walle has
-// been stored.
+// errPasswordPending refuses a client that would need no authentication, while a node with Config.SetsPassword has yet
+// to store the password of the role walle.
 var errPasswordPending = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "the database system is starting up",
 	Detail: "This node has not set the password of its --password-file yet.", Hint: "Try again, or connect to another node."}
 

@@ -18,7 +18,7 @@ type CreateIndex struct {
 	Method      string
 	IfNotExists bool
 	Values      []*pg_query.Node
-	Orders      []state.Order  // one for each value, or nil if all are ascending
+	Orders      []state.Order  // one for each value; nil if all are ASC NULLS LAST, or the method is not btree
 	Where       *pg_query.Node // or nil
 	Unique      *UniqueKey     // nil unless the index is UNIQUE
 }

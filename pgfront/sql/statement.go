@@ -150,7 +150,7 @@ type TrimStream struct {
 	Stream Name
 	Before bool
 	To     Value
-	Force  bool // also delete entries that a consumer holds
+	Force  bool // also delete entries that a consumer holds, or that only look like a service's state
 }
 
 // TailStream is TAIL STREAM s [FROM n] [WHERE condition].

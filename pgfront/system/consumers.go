@@ -32,7 +32,8 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	bigint("workers"), column("grantees", datum.TextArrayOID), column("independent", datum.BoolOID),
 	column("options", datum.TextArrayOID))
 
-// Column indexes of walle.consumers. All columns but the first two need requests to other nodes.
+// These are positions in consumersDesc. Many of these columns need requests to other nodes, so they are filled in only
+// if the query reads them.
 const (
 	consumerName, consumerStream                              = 0, 1
 	consumerEntry, consumerLag, consumerReader, consumerState = 2, 3, 4, 5

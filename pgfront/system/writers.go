@@ -67,7 +67,7 @@ func (w *schema) writerRow(ctx context.Context, l listing, d state.Desc, writer 
 	}
 	if l.needs(writersSince, writersSince) {
 		switch at, serves := w.cluster.Engine.Status.WriterSince(ctx, d.ID, writer); {
-		case serves && reign.Began != 0: // use the start of the reign, which does not change when the writer moves
+		case serves && reign.Began != 0: // the reign's start does not change when the claim moves to another node
 			row[writersSince] = timeOfWall(reign.Began)
 		case serves:
 			row[writersSince] = datum.Time(at)
@@ -82,7 +82,8 @@ func (w *schema) writerRow(ctx context.Context, l listing, d state.Desc, writer 
 	return row
 }
 
-// reignOf returns the reign of a writer. It returns the zero Reign if the reign is not listed, or cannot be determined.
+// reignOf returns the reign of a writer, that is, the period in which its program has held the stream. It returns the
+// zero Reign if no listed reign includes the writer's term.
 func reignOf(writer status.Writer, reigns []replication.Reign) replication.Reign {
 	for _, r := range reigns {
 		if r.FirstTerm <= writer.Term && writer.Term <= r.LastTerm {

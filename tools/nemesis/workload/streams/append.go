@@ -103,7 +103,7 @@ func (p *program) settle(ctx context.Context, conn *pgx.Conn) error {
 	return p.catchUp(ctx, conn)
 }
 
-// program.sure lets the program answer reads from its memory again, unless the outcome of an append is unknown.
+// sure lets the program answer reads from its memory again, unless the outcome of an append is unknown.
 func (p *program) sure() {
 	if p.doubt == nil {
 		p.belief.is(p.cursor)

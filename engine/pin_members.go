@@ -42,8 +42,10 @@ func codeExpiredRequest(c *rpc.Coder, r *expiredRequest) {
 	rpc.Optional(rpc.Word[replication.EntryID])(c, &r.Below)
 }
 
-// announce tells the members, at intervals, that a pinned stream is being read, since the read may turn to any of
-// them. It does not wait for answers. A member that misses the announcement erases trimmed entries at once, and the
+// announce tells the members, at intervals, that a statement is reading a stream as of the snapshot p. The members then
+// keep trimmed entries for a while. All members are told, since the read may turn to any of them.
+//
+// announce does not wait for answers. A member that misses the announcement erases trimmed entries at once, and the
 // read then turns to another member.
 func (ps *Pins) announce(p *Pin) {
 	e, h := ps.engine, p.history

@@ -66,8 +66,9 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 //  2. B and C return with all entries. A consumer is created, whose hold keeps them.
 //  3. A returns, and its trim spreads to B and C.
 //
-// That is still possible if the majority is lost right after it has answered. So a consumer's hold does not stop a
-// trim that began before the hold. Preventing that would need a two-phase trim in the replicas.
+// Asking first makes this sequence rare, but it can still happen if the majority is lost right after it has answered.
+// So a consumer's hold does not stop a trim that began before the hold. Stopping such a trim would need two phases in
+// the replicas.
 func (e *Engine) askBeforeTrim(ctx context.Context, req TrimRequest) error {
 	for {
 		config := e.newest(req.Stream, req.Config)

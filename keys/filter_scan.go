@@ -45,8 +45,8 @@ func (s *scanner) planFiltered(ctx context.Context) error {
 	return nil
 }
 
-// nextStride returns the stride of the next part. The stride doubles from part to part, so that a Cutoff which
-// excludes few entries is not called often.
+// nextStride returns the stride of the next part. The first part has at most Request.CutoffAfter candidates, if that
+// is set. The stride then doubles from part to part, so that a Cutoff which excludes few entries is not called often.
 func (s *scanner) nextStride() int {
 	if few := s.req.CutoffAfter; s.stride == 0 && few > 0 {
 		return min(few, s.usualStride())

@@ -11,10 +11,13 @@ const recordsPerEntry = 16
 // appendSorted is appendRanked for a segment with a sorted list.
 //
 // The list names exactly the entries of the range, but in the order of their values, and a look-up needs them in the
-// order of the log. So each part of the look-up has to read all records of the range again, and each listed entry has
-// to be picked. The summaries cost almost nothing to read, but they leave whole runs to scan. Those runs are few if
-// the values rise or fall along the log, and cover the whole segment if the values are scattered. appendSorted takes
-// the cheaper way, so a range never costs much more than a scan.
+// order of the log. So each part of the look-up has to read all records of the range again. Each listed entry then has
+// to be fetched by itself, which costs more than scanning it.
+//
+// The summaries cost almost nothing to read, but they leave whole runs to scan. Those runs are few if the values rise
+// or fall along the log, and cover the whole segment if the values are scattered.
+//
+// appendSorted estimates both costs, and takes the cheaper way.
 func (q *sifting) appendSorted(found []span, r *segment.Reader, wanted segment.Range, among span) []span {
 	if wanted.Null {
 		found = q.appendHashed(found, r, []segment.Hash{segment.NullHash}, among)

@@ -21,12 +21,12 @@ type First struct {
 }
 
 const (
-	// reachShare is the least ratio of a look-up's candidates to the entries within a reach at which the reach is
-	// used. A reader that filters the entries may try a few reaches in vain, and those attempts together must cost
-	// less than the full look-up that follows them.
+	// A reach is used only if the whole look-up has at least reachShare times as many candidates as the reach. A reader
+	// that filters the entries may try a few reaches in vain, and those attempts together must cost less than reading
+	// all candidates.
 	reachShare = 64
-	// reachMargin is the least ratio of the records in the look-up's range of values to the wanted entries at which a
-	// reach is used. A range with fewer records may be cheap to scan as it is.
+	// A reach is used only if the look-up's range of values has at least reachMargin times as many records as are
+	// wanted. A range with fewer records may be cheap to scan as it is.
 	reachMargin = 4
 )
 
@@ -94,14 +94,14 @@ func (x *Index) reach(ctx context.Context, q reachQuestion) *segment.Range {
 		return nil
 	}
 	list := own.list()
-	segments := direction(q.Greatest).segments(list) // if the values rise, the first segment then rules out the others
+	segments := direction(q.Greatest).segments(list) // if the values rise, the first segment in this order rules out the others
 	ranks := firstRanks{First: q.First, within: q.Range}
 	if !own.searchSorted(ctx, segments, among, ranks.add) || ranks.records < reachMargin*q.Count || len(ranks.list) < q.Count {
 		return nil
 	}
 	reach := ranks.reach()
 	// Besides the wanted entries, a look-up of the reach reads the entries that tie with them, and all entries that
-	// the index cannot rule out.
+	// the index cannot rule out. Give up if those are too many.
 	wanted, entries := q.Range.Intersect(reach), max(ascending.after(among, lastOf(list).ID).len()-x.cfg.Batch, 0)
 	count := func(r *segment.Reader, seg segment.Segment, some span) bool {
 		begin, end := r.Locate(&wanted)
@@ -190,6 +190,7 @@ func (f *firstRanks) merge(more []segment.Rank) {
 	}
 }
 
+// The method reach returns the range from the start of the order up to the last rank in f.list.
 func (f *firstRanks) reach() segment.Range {
 	last := f.list[len(f.list)-1]
 	if f.Greatest {

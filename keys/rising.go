@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Latest is a claim about an index with ranks. It says that the last Count entries have the greatest values of the
-// index, and that each of these entries has a greater value than the entry before it. With NoNulls, it also says that
-// no entry has a null.
+// Latest is a hypothesis about an index with ranks, for Proves to check. It says that the last Count entries have the
+// greatest values of the index, and that each of these entries has a greater value than the entry before it. With
+// NoNulls, it also says that no entry has a null.
 type Latest struct {
 	Index   segment.Fingerprint
 	Count   int
@@ -41,6 +41,7 @@ func (x *Index) Proves(ctx context.Context, req engine.ReadRequest, bounds engin
 		}
 		notLess.Range.Low = v.Rank
 	}
+	// notLess now begins at the lowest rank of the latest entries. The index must have no earlier candidate for it.
 	earlier := span{s.rest.low, latest.low - 1}
 	q := sifting{scan: s, part: earlier, enough: 1}
 	return len(q.find(ctx, &notLess, earlier)) == 0 && q.part == earlier

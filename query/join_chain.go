@@ -15,7 +15,7 @@ import (
 // steadyScan).
 type chainLookup struct {
 	comparisons []comparison // their operands read the scan's row, and their values read the joined row
-	conds       []expr       // the join's conditions; equalities come first, to shield the other conditions
+	conds       []expr       // the join's conditions; the keys come first, so the others see only matching rows
 }
 
 // newChainLookup returns nil if the steps cannot bypass the join. That is the case if the scan may fail for a row,
@@ -71,7 +71,7 @@ type chainRows struct {
 
 	other   Rows
 	found   Rows      // the scan's rows for the other side's current row
-	unread  *scanRows // the scan below the iterator found, until that scan has been narrowed
+	unread  *scanRows // the scan below the field found; nil once lookUp has used it
 	matched bool      // the other side's current row has been returned, either matched or padded
 }
 

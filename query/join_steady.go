@@ -22,7 +22,7 @@ type steadyScan struct {
 type steadyJoin struct {
 	lookupDebt
 	ticks  int  // run.Ticks when the last step began
-	chains bool // a step with a single row may bypass the join
+	chains bool // a step with a single row may bypass the join; false once the scan has lacked an index
 
 	// These fields hold the state of the join and of its passing side at the start of a step. first.kept is nil until
 	// the steady side has been read.

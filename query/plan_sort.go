@@ -210,7 +210,7 @@ func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
 }
 
 // read reads the input once. It returns either the sorted rows, or a wider horizon with which the input must be read
-// again.
+// again. If the scan has found the rows to be in order already, read returns the input itself, unread.
 func (n *sortNode) read(f *frame, h *horizon) (rows Rows, next *horizon, err error) {
 	if n.site != nil && h.needed > 0 {
 		f.run.keep(n.site, h)

@@ -247,7 +247,7 @@ func (it *scanRows) readFirstKeys(h *scanHorizon, keys *firstKeys) error {
 		if own == nil {
 			return cmp.Or(keys.read(rows, h, it.f.run), rows.Close())
 		}
-		_ = rows.Close() // nobody reads the rows
+		_ = rows.Close() // the rows are discarded, so an error does not matter
 	}
 }
 
@@ -259,7 +259,8 @@ func (it *scanRows) sortKeys(h *scanHorizon, own *horizon) (Rows, error) {
 	probe.spec.Lookups = slices.Clip(it.spec.Lookups)
 	probe.spec.Columns = h.node.reading(columnSet{}.with(h.key.e))
 	probe.heed(&scanHorizon{scanOrder: scanOrder{key: h.key, path: orderPath{mayFail: h.skipsOffset()}}, of: own, node: h.node})
-	// Each part of a scan has twice as many entries as the part before it.
+	// If a join could narrow the scan instead, give up after a few parts. Each part of a scan has twice as many entries
+	// as the part before it, so the limit grows with the logarithm of the needed rows.
 	parts, cutoff := max(bits.Len(uint(own.needed)), 5)+1, probe.spec.Cutoff
 	if h.isSought {
 		probe.spec.Cutoff = func() relation.Lookup {
@@ -276,7 +277,7 @@ func (it *scanRows) sortKeys(h *scanHorizon, own *horizon) (Rows, error) {
 	own.sort = sort.sorter(f.run, h.node, own.needed)
 	rows, err := sort.sorted(newProjectRows(&probe, exprs, f), &f, own)
 	if err == nil && parts < 0 {
-		_ = rows.Close() // nobody reads the rows
+		_ = rows.Close() // the rows are discarded, so an error does not matter
 		return nil, errNoHorizon
 	}
 	return rows, err

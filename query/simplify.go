@@ -7,7 +7,7 @@ import (
 
 // simplifier optimizes a finished plan from the top down. Each step learns which columns and rows the steps above
 // need, and passes that demand on to its inputs. On the way, the simplifier inlines WITH queries with one reader,
-// removes columns that nobody reads, and orders the joins.
+// removes unused columns, and orders the joins.
 //
 // The analyzer's plan is already valid, and it alone decides which entries the statement asks for. The simplifier
 // never modifies a step, because several readers may share it. It returns copies instead.

@@ -27,9 +27,9 @@ type chooser struct {
 // maybeChooser returns the chooser for a step that reads rows and then drops some of them. A limit does that only with
 // OFFSET or WITH TIES.
 //
-// A sort may return placeholders for the rows of the offset, and no projection may see those. That is safe because the
-// limit above the sort has the same counts and needs no key. The limit therefore moves at least as far down, and ends
-// up directly above the sort again.
+// A sort may return placeholders for the rows of the offset (see paddedRows), and no projection may see those. Moving
+// such a sort is still safe, because the limit above it has the same counts and needs no key. The limit can therefore
+// pass every step that the sort has passed, and ends up directly above the sort again.
 func maybeChooser(p planNode) (c chooser, ok bool) {
 	switch n := p.(type) {
 	case *sortNode:

@@ -27,14 +27,14 @@ type horizon struct {
 	last atomic.Pointer[Value]
 
 	needed int // how many rows of the sort are needed; 0 for all
-	rows   int // how many rows each scan supplies within a fixed horizon; 0 forbids fixing one
-	offset int // the rows of the sort that nobody looks at
+	rows   int // how many rows each scan supplies within a fixed or guessed horizon; 0 forbids both
+	offset int // how many of the needed rows OFFSET drops unseen
 	round  int
 
 	isInOrder bool // the input has just the rows that the sort would return: see maybeReadLatest
 
 	reach   *Value           // the key up to which the input is complete; nil if all of it is
-	guesses []relation.Reach // further limits like the field reach, which indexes have guessed
+	guesses []relation.Reach // the input is complete only within each of these ranges: see guessHorizon
 	within  int              // the rows of the sort that are within all limits
 	skipped int              // the rows of the offset that the sort has not kept
 	gaveUp  bool             // a scan has failed with errNoHorizon
@@ -44,7 +44,7 @@ type horizon struct {
 type horizonSite struct{ mayFix bool }
 
 const (
-	// maxRounds is how often a sort tries a fixed horizon.
+	// maxRounds is how often a sort tries a fixed or guessed horizon.
 	maxRounds = 3
 	// guessGrowth is the factor by which a guess is widened if none of its rows has passed the filter.
 	guessGrowth = 16

@@ -15,7 +15,8 @@ import (
 // reignsAtOnce is how many streams one call may name. Their lists take up to 2 KiB each.
 const reignsAtOnce = 128
 
-// ReignSearch is a question for the reigns of one stream, and its outcome.
+// ReignSearch is a question for the reigns of one stream, and its outcome. A reign is the time for which one writer has
+// held the stream.
 type ReignSearch struct {
 	Stream replication.StreamID
 	Config replication.Configuration
@@ -31,8 +32,8 @@ func (s *ReignSearch) hasMajority() bool {
 	return s.Config.Majority(func(n replication.NodeID) bool { return slices.Contains(s.answered, n) })
 }
 
-// Reigns returns the latest reigns of a stream, the newest first, from the first majority that answers. Without one, it
-// returns an error. Only nodes from cluster version 14 on answer.
+// Reigns returns the latest reigns of a stream, the newest first, from the first majority that answers. It returns an
+// error if no majority answers. A node of release 0.11 refuses the call.
 func (in *Inspector) Reigns(ctx context.Context, id replication.StreamID, config replication.Configuration) ([]replication.Reign, error) {
 	one := []ReignSearch{{Stream: id, Config: config}}
 	in.FindReigns(ctx, one)

@@ -41,8 +41,8 @@ func (in *Inspector) Spaces(ctx context.Context, nodes []replication.NodeID) []N
 	return in.spacesOf(ctx, nodes)
 }
 
-// AwaitSpaces is like Spaces, but waits for answers until ctx ends. It also asks a node again that has just been too
-// slow for Spaces.
+// AwaitSpaces is like Spaces, but waits for answers until ctx ends. It first forgets the cached failures to answer,
+// since a node that was too slow for Spaces may still answer in time here.
 func (in *Inspector) AwaitSpaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
 	in.mu.Lock()
 	maps.DeleteFunc(in.spaces, func(_ replication.NodeID, seen spaceSeen) bool { return !seen.Known })

@@ -63,7 +63,7 @@ type Claim struct {
 	Latency
 }
 
-// Latency is how long the appends of a claim have taken in the last minute; zero if there were none.
+// Latency is how long the appends of a claim have taken in the last 30 to 60 seconds; zero if there were none.
 type Latency struct{ Median, P99 time.Duration }
 
 // ErrNoQuorum means that no majority of the members answers.

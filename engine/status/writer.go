@@ -32,7 +32,7 @@ func (in *Inspector) WriterOf(ctx context.Context, id replication.StreamID, conf
 			continue
 		}
 		term := s.Promised
-		if !s.Follows() { // only its node knows whether this is a new claim or a writer that rises
+		if !s.Follows() { // only the claim's node knows whether it is a new claim, or the writer moving to a higher term
 			term = in.termOf(ctx, id, s.Claim)
 		}
 		if term != 0 {

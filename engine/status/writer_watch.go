@@ -12,8 +12,8 @@ import (
 
 // WriterWatch tracks which client is the writer of a stream. It reports a claim as the writer once a majority follows
 // that claim, and until no majority can hold its lease any more. So the result does not change for a claim that waits
-// or fails, for a rise, or in the moment between two attempts of a program. One goroutine at a time uses a
-// WriterWatch.
+// or fails, for a rise (the writer moves to a higher term), or in the moment between two attempts of a program. One
+// goroutine at a time uses a WriterWatch.
 //
 // The watch asks the members when the state of a replica has changed, when the lease may have expired, and otherwise
 // once every watchRest. While the watched replicas could miss a change, it asks once every watchPauseMax. That is so

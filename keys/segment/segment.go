@@ -56,8 +56,8 @@ const Key Fingerprint = 0
 // LastKey is the greatest fingerprint of a further key.
 const LastKey Fingerprint = 1<<42 - 1
 
-// FurtherKey returns the fingerprint of a further key, given the checksum of the key's definition. Keys on the same
-// columns get the same fingerprint, and so share their files.
+// FurtherKey returns the fingerprint of a further key, which is a table's unique key other than its main key. sum is
+// the checksum of the key's definition. Keys on the same columns get the same fingerprint, and so share their files.
 func FurtherKey(sum uint64) Fingerprint { return 1<<41 | Fingerprint(sum)&LastKey }
 
 // IsKey reports whether f is the fingerprint of a stream's own key or of a further key.
@@ -94,7 +94,7 @@ type Segment struct {
 	Failures   Failures
 	Summarized int // how many entries a summary covers; 0 if there are no summaries
 	Gaps       int // how many gaps a summary may have, up to MaxGaps; release 0.7 knows only 0
-	Ranked     int // the records of the sorted list
+	Ranked     int // the number of records in the sorted list
 	Width      int // the bytes of a rank in such a record; 0 if there is no sorted list
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The sorted list of a segment has a record for each entry with a rank. Both fields are big endian, so the records are
-// in the order of their bytes:
+// The sorted list of a segment has a record for each entry whose value has a Rank. The records are sorted by rank, and
+// then by offset. Both fields are big endian, so comparing the bytes of two records gives that order:
 //
 //	0                          Width        Width+3
 //	| the first bytes of the rank | offset |     offset: of the entry within the run
@@ -139,7 +139,7 @@ func (w *sortedWriter) merge(ctx context.Context, readers []*Reader, first repli
 type sortedInput struct {
 	reader *Reader
 	shift  int          // converts this list's offsets into those of the result
-	head   sortedRecord // the current record, as the result has it
+	head   sortedRecord // the current record, converted to the width and the offsets of the result
 	rest   []byte       // the records after head in its block
 	read   int          // how many records have been loaded
 }
@@ -180,7 +180,7 @@ func (r *Reader) sortedBlock(level, begin, end int) []byte {
 func (r *Reader) searchSorted(reached func(Rank) bool) (index int) {
 	t := &r.sorted
 	for l := t.height - 1; l >= 0; l-- {
-		before := max(index-1, 0) * t.perBlock // the last block that begins with a record before the one that is sought
+		before := max(index-1, 0) * t.perBlock // the start of the last block whose first record precedes the sought one
 		records := r.sortedBlock(l, before, t.levels[l].records)
 		index = before + sort.Search(len(records)/t.recordBytes, func(i int) bool {
 			return reached(sortedRecord(records[i*t.recordBytes:][:t.recordBytes]).rank())

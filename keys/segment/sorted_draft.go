@@ -6,7 +6,7 @@ import "math/bits"
 // words are stored separately, and take no memory until one of them is nonzero.
 type rankList struct {
 	items []rankItem
-	rest  [len(Rank{}) - 1][]uint64 // further words, by the offset of the entry; those beyond the end are zero
+	rest  [len(Rank{}) - 1][]uint64 // the later words, indexed by the entry's offset; a missing word is zero
 
 	width     int // the width of the widest rank
 	last      Rank

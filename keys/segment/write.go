@@ -115,8 +115,8 @@ type writer struct {
 	firsts  []uint64 // the first record of each block of this level
 	err     error
 
-	sorted    sortedWriter // for the sorted list, which precedes the tree
-	summaries []summary    // the first level; they follow the tree
+	sorted    sortedWriter // writes the sorted list, which precedes the hashes
+	summaries []summary    // level 0 of the summaries, which follow the hashes
 	gaps      int          // how many gaps each summary may have
 }
 
@@ -162,7 +162,7 @@ func (w *writer) flush() {
 	w.filled = 0
 }
 
-// writeBlock writes the first bytes of w.block as the next block of the file.
+// writeBlock writes w.block as the next block of the file. It keeps the given number of bytes, and zeroes the rest.
 func (w *writer) writeBlock(bytes int) {
 	clear(w.block[bytes:])
 	w.block.set(blockRecords, w.block.checksum(w.seed, w.written))

@@ -14,7 +14,8 @@ import (
 const (
 	methodProperties = "can_order can_unique can_multi_col can_exclude can_include"
 	indexProperties  = "clusterable index_scan bitmap_scan backward_scan"
-	// These constants list the properties that a column of an index has, and the properties that it lacks.
+	// These constants list the properties that every column of an index has, and the properties that it lacks. They
+	// leave out the properties that depend on the column's declared order.
 	columnProperties = "orderable returnable search_array search_nulls"
 	notOfColumns     = "distance_orderable"
 )

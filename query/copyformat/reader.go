@@ -19,7 +19,8 @@ type Reader interface {
 	// end-of-data marker consume bytes but return no fields. The parameter last says that no input follows buf. After
 	// io.EOF, the rest of the input is not data.
 	Row(buf []byte, last bool) (fields [][]byte, n int, err error)
-	// FreeBuffers frees the buffers of earlier rows, and drops all references to their input.
+	// FreeBuffers frees the buffers of earlier rows, and drops the reader's own references to their input. The caller
+	// must clear Place.Text, which also points into that input.
 	FreeBuffers()
 }
 

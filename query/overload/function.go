@@ -167,7 +167,8 @@ func FunctionName(names []string) (string, bool) {
 		return names[0], true
 	case len(names) == 2 && names[0] == "pg_catalog":
 		return names[1], true
-	case len(names) == 2 && names[0] == "public" && (names[1] == "pg_stat_statements_reset" || names[1] == "gen_random_uuid"): // of extensions
+	case len(names) == 2 && names[0] == "public" && (names[1] == "pg_stat_statements_reset" || names[1] == "gen_random_uuid"):
+		// These functions belong to extensions, whose schema is public.
 		return names[1], true
 	case len(names) == 2 && (names[0] == "information_schema" || names[0] == "walle"):
 		return strings.Join(names, "."), true

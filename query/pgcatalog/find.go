@@ -92,7 +92,8 @@ func StreamsOfIndex(name string) (streams []string) {
 		return []string{stream}
 	}
 	if strings.HasSuffix(name, "_key") || strings.HasSuffix(name, "_idx") || strings.HasSuffix(name, pgname.SequenceSuffix) {
-		// The name of a key's index consists of the stream's name, the column's name, and the suffix.
+		// Such a name consists of the stream's name, the column's name, and the suffix. Both names may contain
+		// underscores, so the stream's name may end at any of them.
 		for i, c := range name[:len(name)-len("_key")] {
 			if c == '_' {
 				streams = append(streams, name[:i])

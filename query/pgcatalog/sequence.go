@@ -62,7 +62,7 @@ func (cat Catalog) sequenceByName(schema, name string) (*relation.Desc, error) {
 	return SequenceOf(found), nil
 }
 
-// tablesOfCounter lists the tables whose counter has a name.
+// tablesOfCounter lists the tables whose counter has the given name.
 func (cat Catalog) tablesOfCounter(schema, name string) (tables []*relation.Desc) {
 	if counters, ok := cat.Resolver.(relation.CounterResolver); ok {
 		for _, table := range counters.TablesOfCounter(name) {

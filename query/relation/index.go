@@ -12,7 +12,7 @@ type Index struct {
 	Name         string
 	Method       string      // as in pg_am
 	Value, Where string      // as SQL; Where is "" unless the index is partial
-	Order        state.Order // only for the catalogs, like Comment
+	Order        state.Order // as declared; the catalogs show it, but queries ignore it
 	Comment      string
 	IndexedValue
 
@@ -64,7 +64,7 @@ type Lookup struct {
 
 	Index     *Index        // of LookupEqual, LookupRange, LookupNull and LookupReach
 	Values    []datum.Value // of LookupKey and LookupEqual
-	Low, High datum.Value   // of LookupRange, null is no bound
+	Low, High datum.Value   // of LookupRange; a bound is included unless Exclusive is set, and null is no bound
 	Exclusive bool          // of LookupRange: the values Low and High themselves are not needed
 	OrNull    bool          // of LookupRange: nulls are needed too
 	Reach     Reach         // of LookupReach

@@ -92,8 +92,9 @@ func (s *Service) serveVerifying(_ context.Context, req verifyRequest) (advances
 	return ok && advanced.(*atomic.Bool).Swap(false)
 }
 
-// verifiers lists the connected nodes that may verify an object. These are the other members of the stream. If there
-// are none, they are the other nodes of the cluster. The last resort is this node itself.
+// verifiers lists the connected nodes that may verify an object. The candidates are the other members of the
+// stream. If the stream has no other member, they are the other nodes of the cluster. Only in a cluster of one node does
+// this node verify its own objects. The result is empty if no candidate is connected.
 func (s *Service) verifiers(snapshot *state.Snapshot, config replication.Configuration) []replication.NodeID {
 	self := []replication.NodeID{s.cfg.Self}
 	for _, nodes := range [][]replication.NodeID{config.Nodes(), snapshot.Remaining()} {

@@ -143,8 +143,8 @@ type State struct {
 	// had other members or configurations before. Its last segment stands for that term and all later ones: see
 	// forget.go.
 	Alone History
-	// Reigns is adopted together with History. Between two adoptions, the replica changes it only to record how the
-	// newest reign has ended: see reign_list.go.
+	// Reigns lists the stream's recent writers. The replica replaces it whenever it adopts a History from a Begin or a
+	// Summary. In between, the replica changes it only to record how the newest reign has ended: see reign_list.go.
 	Reigns Reigns
 }
 

@@ -71,7 +71,7 @@ type Promise struct {
 	Commit  EntryID
 	Base    Position    // the position before the lowest entry kept
 	BaseAt  int64       // AppendedAt of Base
-	Reigns  ReignReport // zero if the replica has no list of reigns
+	Reigns  ReignReport // the stream's recent writers (see Reign); zero if the replica has no such list
 }
 
 // Refused answers a request whose term is too small, or one without force while another claim's
@@ -202,7 +202,7 @@ type Summary struct {
 // heard of it.
 type Release struct {
 	Term Term
-	At   int64 // the time of day, if a writer ends its own reign with this message; otherwise 0
+	At   int64 // the time of day, if a listed writer gives back its own lease (see Reign); otherwise 0
 }
 
 // Released answers Release.

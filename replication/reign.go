@@ -9,8 +9,9 @@ import (
 )
 
 // Reign is a period in which one program was the writer of a stream. It begins with a claim. It continues when that
-// claim rises to a new term, and when a later attempt of the program takes over the running lease. Reigns are only
-// shown to users: nothing in the protocol depends on them. reign_list.go explains how they are kept.
+// claim rises, which means that it wins a new term and keeps its log. It also continues when a later claim of the same
+// program, an Attempt, takes over the running lease. Reigns are only shown to users: nothing in the protocol depends on
+// them. reign_list.go explains how they are kept.
 type Reign struct {
 	FirstTerm, LastTerm Term
 	Claim               ClaimID // the claim that won LastTerm
@@ -39,8 +40,8 @@ type Claimant struct {
 //
 //   - Released comes from the writer itself, which knows that it gave its lease back.
 //   - Expired is written only by a later claim that has heard from a majority and has begun its term.
-//   - Forced is noted by a single member. That member may simply have missed the end of the reign, because the next
-//     writer uses force on such a member.
+//   - Forced is noted by a single member, which may be wrong. If a member has missed the end of a reign, the next
+//     writer sends it a Prepare with force, and the member then notes Forced.
 type Ending uint8
 
 const (

@@ -11,14 +11,14 @@ import (
 // So a complete claim is listed on a majority and in the list of every later claim, without an extra round trip or
 // sync. A replica that adopts the history of a Summary adopts its list too. See testdata/reigns.
 //
-// The history itself would not do: it drops terms without entries, and trims shorten it.
+// The reigns cannot be derived from the history, because the history drops terms without entries, and trims shorten it.
 //
 // A member records a release, or a promise to a claim with force, in the write that it makes for that event anyway.
 // No write happens when a lease expires. Instead the member reports how long the writer has been silent, and the next
 // claim, or a reader of the list, works out when the reign ended.
 //
-// Nodes of earlier releases can neither store nor receive a list. The machines need not know of that: nothing about
-// reigns is written or sent until a claim with Listing.MayBeFirst has begun the list.
+// Nodes of earlier releases can neither store nor receive a list. Replicas and writers still need not know the cluster
+// version, because nothing about reigns is written or sent until a claim with Listing.MayBeFirst has begun the list.
 
 // Listing asks that a claim be listed among the reigns of its stream.
 type Listing struct {
@@ -181,7 +181,8 @@ func (w *Writer) evidenceOn(now Time, r Reign) evidence {
 	return e
 }
 
-// releaseOf returns the Release with which the writer gives back its own lease of a term.
+// releaseOf returns the Release with which the writer gives back its own lease of a term. If the writer is listed, the
+// message has the time of day, and the replicas record that time as the end of the reign.
 func (w *Writer) releaseOf(t Term) Release {
 	if w.cfg.Listing == nil || w.reigns == "" {
 		return Release{Term: t}

@@ -50,7 +50,8 @@ type WriterConfig struct {
 	// once.
 	Turn   uint8
 	Limits Limits
-	// Listing is nil if the claim is not to be listed among the reigns.
+	// Listing describes the claim for the list of the stream's writers (see Reign). If it is nil, the claim is not
+	// listed.
 	Listing *Listing
 }
 

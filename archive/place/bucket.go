@@ -152,8 +152,9 @@ func (b *bucket) put(ctx context.Context, name string, data []byte, c condition)
 }
 
 // isReceipt reports whether the answer to an upload surely comes from the store. The SDK takes any status 200 for a
-// success, even a proxy's maintenance page, and web servers give such a page an ETag too. The ETag of S3 is the MD5 of
-// the upload, except for an object that is encrypted with a key of KMS, which the answer then says.
+// success, even a proxy's maintenance page, and web servers give such a page an ETag too. S3 answers without a body,
+// and its ETag is the MD5 of the upload. An object that is encrypted with a KMS key has another ETag, but then a header
+// of the answer names that encryption.
 func isReceipt(out *s3.PutObjectOutput, sum [md5.Size]byte) bool {
 	hasSum := strings.EqualFold(strings.Trim(aws.ToString(out.ETag), `"`), hex.EncodeToString(sum[:]))
 	return (hasSum || strings.HasPrefix(string(out.ServerSideEncryption), "aws:kms")) && !hasBody(out.ResultMetadata)

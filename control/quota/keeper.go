@@ -118,7 +118,8 @@ func (k *Keeper) WouldExceed(ctx context.Context, stream replication.StreamID, b
 	return k.RoleWouldExceed(ctx, r, bytes)
 }
 
-// RoleWouldExceed is WouldExceed for streams that do not exist yet. r may be from the view of a transaction.
+// RoleWouldExceed is like WouldExceed, but takes the owner, so it also works for streams that do not exist yet. r may
+// have the uncommitted changes of a transaction.
 func (k *Keeper) RoleWouldExceed(ctx context.Context, r *rights.Role, bytes int64) (e Excess, exceeds bool) {
 	if r.MaxStoredBytes() == rights.NoLimit {
 		return e, false

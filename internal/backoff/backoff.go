@@ -28,9 +28,9 @@ func (d *Delay) Reset() { d.last = 0 }
 // Wait sleeps for the next pause. It returns false if ctx ends first.
 func (d *Delay) Wait(ctx context.Context) bool { return Sleep(ctx, d.Next()) }
 
-// NewTicker returns a ticker for retries that a timeout limits. Its period is a microsecond longer than every,
-// because every usually divides that timeout. With the exact period, the last tick would coincide with the
-// timeout, and chance would decide whether one more useless attempt is made.
+// NewTicker returns a ticker for retries that a timeout limits. Its period is a microsecond longer than the
+// given interval, because the timeout is usually a multiple of that interval. With the exact interval, the last tick
+// would coincide with the timeout, and chance would decide whether one more useless attempt is made.
 func NewTicker(every time.Duration) *time.Ticker { return time.NewTicker(every + time.Microsecond) }
 
 // Sleep waits for a time. It returns false if ctx ends first.

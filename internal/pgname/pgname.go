@@ -35,5 +35,5 @@ func PrimaryKey(table string) string {
 	return Cut(table, MaxLen-len(suffix)) + suffix
 }
 
-// Unique names UNIQUE on a column.
+// Unique returns the default name of a UNIQUE constraint on a column.
 func Unique(table, column string) string { return Derive(table, column, "_key") }

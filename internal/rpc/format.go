@@ -44,7 +44,7 @@ func (c *Coder) Fail(err error) {
 	}
 }
 
-// coding lets one allocation hold both arguments of a Format.
+// coding holds both arguments of a Format, so that they take one heap allocation instead of two.
 type coding[T any] struct {
 	Coder
 	value T

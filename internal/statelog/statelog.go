@@ -14,11 +14,13 @@
 //	ff 03 NAMES 00 ENTRY       a mark, in a log that has enabled names
 //
 // A mark is the entry that completes a snapshot or a checkpoint. An anchor changes no state, and only gives a
-// snapshot a position in the log.
+// snapshot a position in the log. In the table, 0 stands for an ID of eight zero bytes.
 //
-// The first bytes never occur in UTF-8, so text that another program has written is noticed. Every entry that
-// involves names begins with ff, so that the client of release 0.11 stops there. That client stops at no other
-// entry of this format that has a body.
+// The bytes f8 to ff never occur in UTF-8, so text that another program has written is noticed.
+//
+// The client of release 0.11 does not know names, and must stop at the first entry that involves them. Among the entries
+// that begin with f8 to ff, that client rejects only those in which more bytes follow ff. So every entry with names has
+// that form.
 //
 // To test it: go test ./internal/statelog
 package statelog
@@ -59,7 +61,7 @@ type Kind uint8
 
 // The kinds of entries. The parts of a command follow each other directly.
 const (
-	Foreign Kind = iota // Replicate has not written it
+	Foreign Kind = iota // an entry that is not in this format
 	Command
 	FirstPart
 	MiddlePart

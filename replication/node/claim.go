@@ -17,7 +17,8 @@ type ClaimRequest struct {
 	Lease  time.Duration
 	Holder replication.Holder // describes the claimant
 	Place  *Place             // may be nil
-	// Listing is nil if the claim is not to be listed among the stream's reigns.
+	// Listing describes the claim for the list of the stream's writers (see replication.Reign). If it is nil, the
+	// claim is not listed.
 	Listing *replication.Listing
 	// A Quiet claim sends no heartbeats: only appends and Renew keep the lease.
 	Quiet bool

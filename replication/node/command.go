@@ -47,7 +47,7 @@ func (s *shard) execute(c *command) {
 	if w.over {
 		return
 	}
-	s.pacing.expected = 0 // the wait for sessions would hold back the replicas' answers to this command
+	s.pacing.expected = 0 // stop waiting for eager sessions, since that wait may hold back the replicas' answers to this command
 	switch c.kind {
 	case commandTrim:
 		s.stepMachine(&w.slot, replication.TrimTo{First: c.first})

@@ -42,7 +42,9 @@ func (n *Node) RaiseTo(stream replication.StreamID, config replication.Configura
 	}
 	state.First, state.Base, state.BaseAt = floor.ID+1, floor.Position, floor.AppendedAt
 	state.History, state.Gaps = replication.History{{Term: floor.Term, Start: floor.ID}}, nil
-	state.Reigns = "" // or the newest reign would be credited with entries of writers that the copy missed
+	// Drop the list of past writers. The copy may have missed later writers, whose entries would be credited to the last
+	// writer in the list.
+	state.Reigns = ""
 	n.config.Logger.Warn("a survivor ends before the archive does, and continues after it",
 		"stream", stream, "last_entry", c.Log.End().ID, "last_archived_entry", floor.ID)
 	return n.write(replication.Write{

@@ -85,8 +85,8 @@ func (rs *reigns) check(whose string, list []replication.Reign, last replication
 	}
 }
 
-// beginsAt reports whether the first entry of a reign agrees with the committed entries, once a later entry is
-// committed.
+// beginsAt reports whether the first entry of a reign directly follows the committed entries of earlier terms. That can
+// be checked only once an entry of the reign's first term or a later term is committed. Until then, beginsAt returns true.
 func (rs *reigns) beginsAt(r replication.Reign) bool {
 	l := &rs.world.ledger
 	before := l.before(r.FirstTerm)

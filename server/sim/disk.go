@@ -72,8 +72,8 @@ func (d *disk) last() diskImage {
 	return d.states[len(d.states)-1]
 }
 
-// changedLocked records the state after a change. The change is durable once Wait has been called on the result. The
-// argument is nil unless the change comes from Apply.
+// changedLocked records the state after a change. The change is durable once Wait has been called on the result. If the
+// argument is nil, the ledger assumes that any stream may have changed. An empty list says that no stream has changed.
 func (d *disk) changedLocked(writes []replication.Write) *pending {
 	d.states = append(d.states, diskImage{streams: d.Store.Clone(), records: d.records, dropped: d.dropped})
 	if !d.detached {

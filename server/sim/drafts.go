@@ -20,8 +20,8 @@ import (
 // as the plain statement, so the same checkers apply. The transactions go through package commit, so a drop or a
 // rename also reserves and marks its streams.
 
-// drafts reports whether the change with this number is made in a transaction. It never is in a run with independent
-// streams, which do not allow that.
+// drafts reports whether the change with this number is made in a transaction. It is always false in a run with
+// independent streams, because transactions cannot change those streams.
 func (w *world) drafts(number int) bool {
 	return w.options.Drafts && !w.options.Independent && number%4 != 0
 }

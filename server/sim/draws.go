@@ -12,7 +12,8 @@ type instantDraws struct {
 }
 
 // draw is the source of random numbers for all parts of a process. A number depends on the time and on the caller's
-// stack. So two goroutines that draw at one instant each get the same number, whichever of them runs first.
+// stack. So if two goroutines with different stacks draw at one instant, their numbers do not depend on which of them
+// runs first.
 func (p *process) draw() uint64 {
 	w, caller := p.host.world, callerSum()
 	p.mu.Lock()

@@ -77,7 +77,7 @@ const leaseStep = 100 * time.Millisecond
 
 const (
 	maxAge      = 5 * time.Second // the longest retention age of any stream
-	retainEvery = time.Second     // see catalog.Config
+	retainEvery = time.Second     // see control.Config
 )
 
 func madeBy(d state.Desc) int { return int(d.Lease % leaseStep / time.Microsecond) }

@@ -184,7 +184,8 @@ func (c *Claim) trimExactly(ctx context.Context, first int64) error {
 		if !c.Valid() {
 			return c.whyInvalid()
 		}
-		if service := c.candidate.opts.Service; service != "" { // only for this transaction, since others borrow the session
+		// Set the service only for this transaction, because other calls borrow the same session.
+		if service := c.candidate.opts.Service; service != "" {
 			conn.wire.SendParse(&pgproto3.Parse{Query: "SELECT set_config('walle_client.service', $1, true)"})
 			conn.execute("", service)
 		}

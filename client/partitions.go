@@ -57,9 +57,10 @@ const (
 // can take part in the same streams.
 //
 // It does not wait for the partitions, so that one without a majority cannot keep the others from starting: see
-// [Partitions.Add]. ctx limits only the call. The instances find each other in the shared stream SERVICE_instances, for
-// which the role needs INSERT and SELECT unless it is ReadOnly. Options.Create creates that stream too, and makes all
-// new streams independent.
+// [Partitions.Add]. The exception is a new service with State.Commands, whose partitions lead only once all are open.
+// ctx limits only the call. The instances find each other in the shared stream SERVICE_instances, for which the role
+// needs INSERT and SELECT unless it is ReadOnly. Options.Create creates that stream too, and makes all new streams
+// independent.
 func (c *Client) ReplicatePartitions(
 	ctx context.Context, service string, states map[string]State, opts Options,
 ) (*Partitions, error) {

@@ -15,7 +15,8 @@ import (
 
 // presence lets the instances of a service learn of each other through a shared stream. Each instance reads all
 // announcements, including its own, so all instances build the same [roster]. Partitions get leaders even if that
-// stream is unavailable.
+// stream is unavailable. The exception is an empty log whose first names depend on the other instances: see
+// partition.firstNames.
 type presence struct {
 	client   *Client
 	stream   stream

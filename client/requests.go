@@ -84,7 +84,7 @@ func (r *Requests[R]) Do(id uuid.UUID, at time.Time, run func() R) (result R, er
 		return result, fmt.Errorf("%w: %v is from %v, which is in the future", ErrRequestID, id, made)
 	}
 	result = run()
-	// run may have changed the table, with SetLimit or with requests of its own.
+	// Search again, because run may have changed the table, with SetLimit or with requests of its own.
 	if i, known = t.search(id); !known && id.Compare(t.Forgotten) > 0 {
 		t.Results = slices.Insert(t.Results, i, requestResult[R]{id, result})
 		r.evict()

@@ -11,8 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// sessionPool hands out the seats of shared sessions. Claims and LISTEN use separate pools, because a claim's
-// session detects a stall by silence, and notifications would break that silence.
+// sessionPool hands out the seats of shared sessions. A seat is one partition's virtual connection within such a
+// session. Claims and LISTEN use separate pools, because a claim's session detects a stall by silence, and
+// notifications would break that silence.
 type sessionPool struct {
 	client  *Client
 	prepare func(*conn) error   // runs on each new session

@@ -132,7 +132,7 @@ type machine struct {
 	resumed   bool      // the state came with its own position, so it may be past a snapshot that it has not seen
 	captured  uint64    // the ID of the last snapshot that was taken from this instance's state
 
-	broken atomic.Pointer[stateError] // Apply or Sync has failed, perhaps halfway; set under mu
+	broken atomic.Pointer[stateError] // a command or State.Sync has failed, perhaps halfway; set under mu
 
 	snapshot atomic.Pointer[mark] // the last mark that was seen, or nil; set under mu
 	doubted  atomic.Uint64        // the ID of a checkpoint that another instance has failed to fetch
@@ -274,7 +274,8 @@ func (m *machine) consume(at Position, appended time.Time, data []byte) (result 
 	return result, nil
 }
 
-// applyLocked calls the function of a command.
+// applyLocked calls the function of a command. It turns an error of Requests.Do into a result of type refusal, so that
+// the replica goes on.
 func (m *machine) applyLocked(c Command) (result any, err error) {
 	switch apply := m.state.Commands[c.Name]; {
 	case apply != nil:
@@ -396,7 +397,8 @@ func (m *machine) resetIfInvalid() (reset bool, err error) {
 	return true, m.restore(Position{}, strings.NewReader(""))
 }
 
-// stateError is the failure of one of the user's functions. It stops the replica, whatever it wraps.
+// stateError is the failure of a callback of State, or the lack of an enabled name in State.Commands. It stops the
+// replica, whatever it wraps.
 type stateError struct {
 	op  string
 	err error

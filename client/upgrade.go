@@ -57,7 +57,9 @@ func (s *solo) firstNames(_ context.Context, claim *Claim) (names, error) {
 
 func (p *partition) upgrade(ctx context.Context) error { return p.group.Upgrade(ctx) }
 
-// firstNames waits until it is known whether the service's other logs are empty too.
+// firstNames returns the names to enable in the partition's empty log. Unless another partition of this instance has
+// names, it polls the other instances' announcements and the service's other logs until firstNamesOf can decide. The
+// partition holds its claim meanwhile, but does not serve.
 func (p *partition) firstNames(ctx context.Context, claim *Claim) (names, error) {
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		own := p.group.upgrader.report(p.group.list())
@@ -110,7 +112,7 @@ func (p *partition) addStoppedLogs(ctx context.Context, own *nameReport) error {
 			return err
 		})
 		switch {
-		case hasCode(err, codeDenied, codeNoStream, codeNoColumn, codeNoFunction): // it is no log of this program: its data may be no bytea
+		case hasCode(err, codeDenied, codeNoStream, codeNoColumn, codeNoFunction): // the stream is not a log of this program
 		case err != nil:
 			return err
 		case last.row != nil && len(statelog.Parse(last.row[0]).Names) > 0:
@@ -124,7 +126,8 @@ func (p *partition) addStoppedLogs(ctx context.Context, own *nameReport) error {
 
 // firstNamesOf returns the names to enable in an empty partition. These are the names that other partitions have
 // enabled, so that the new partition rules out no further rollback. If all logs are empty, they are the names that
-// all instances know.
+// all instances know. If no log has names but one has entries, there are none. decided is false if the answer depends
+// on a log that has not been read yet.
 func firstNamesOf(own nameReport, others []announcement) (first names, decided bool) {
 	first = own.Anywhere
 	common, unnamed, unsure := own.Known, own.Unnamed, own.Unsure
@@ -149,8 +152,8 @@ type nameReport struct {
 	Upgrading  bool  `json:"upgrading,omitempty"`  // the leaders should enable the known names
 }
 
-// upgrader is an instance's part in the upgrades of its service. While Upgrade runs anywhere, that instance announces so,
-// and each leader enables the names in its own log.
+// upgrader is an instance's part in the upgrades of its service. While Upgrade runs on an instance, that instance sets
+// nameReport.Upgrading in its announcements. Each leader that reads such an announcement enables the names in its own log.
 type upgrader struct {
 	calls     atomic.Int32          // the number of running calls of Upgrade on this instance
 	requested atomic.Pointer[names] // the names that any live instance has requested
@@ -164,7 +167,8 @@ func (u *upgrader) report(partitions []*partition) nameReport {
 		open, started, reached, tail := p.isOpen(), p.compared.Load() >= 0, p.machine.reached.Load(), p.machine.tail.Load()
 		enabled := p.machine.vocabulary.enabledNames()
 		stopped := p.ctx.Err() != nil
-		if (started || stopped) && len(r.Anywhere.lacks(enabled)) > 0 { // a replay meets the first names before the later ones
+		// A partition in its first replay is left out, because it may not have reached the latest names yet.
+		if (started || stopped) && len(r.Anywhere.lacks(enabled)) > 0 {
 			r.Anywhere = r.Anywhere.union(enabled)
 		}
 		if stopped {

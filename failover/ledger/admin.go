@@ -121,9 +121,10 @@ func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
 	return aside, err
 }
 
-// replaceStream gives a stream the name in the parameter aside, and creates an empty one with the same options. The
-// new stream gets a service only if the old one has one, because a server of release 0.11 may be about to use the new
-// stream. The column service is read through JSON, because the nodes of that release lack it.
+// replaceStream gives a stream the name in the parameter aside, and creates an empty one with the same placement and
+// local limits. If the old stream has a service, the new stream takes it over, and the old stream gets a service of its
+// own. Otherwise neither gets one, because a server of release 0.11 may be about to use the new stream. The column
+// service is read through JSON, because the nodes of that release lack it.
 func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) error {
 	var options string
 	var service *string

@@ -24,8 +24,8 @@ const MaxName = 63 - len(backupSuffix)
 
 func (l *Ledger) backupStream() string { return l.name + backupSuffix }
 
-// create creates a stream if it is missing. Each stream is its own service. The stream of backups is claimed only
-// now and then, so in a common service it would look like a partition that has lost its leader.
+// create creates a stream if it is missing. Each stream gets a service of its own. The stream of backups is claimed
+// only now and then, so if it shared the ledger's service, walle status would report that it has lost its leader.
 func (l *Ledger) create(ctx context.Context, stream string) error {
 	return l.client.Create(ctx, stream, client.StreamOptions{Service: stream})
 }

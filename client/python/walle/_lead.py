@@ -56,7 +56,7 @@ class Candidate:
         self.lease = None if lease is None else f"{round(lease * 1000)}ms"
         self.token, self.attempt = secrets.token_hex(16), 0
         escaped = service.replace("'", "''").replace("%", "%%")
-        self.settings = f"SET walle_client.service = '{escaped}'" if service else ""  # for each of its sessions
+        self.settings = f"SET walle_client.service = '{escaped}'" if service else ""  # runs in each session
 
     def await_grant(self, stopping: Predicate) -> Grant | None:
         """Return None after a stop."""

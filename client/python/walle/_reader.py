@@ -62,7 +62,7 @@ class Reader:
         self.name, self.key, self.waits = name, key, waits
         self.at, self.from_oldest = after or Position(0), after is None
         self.parameter: object = None  # the key, encoded for its column
-        self.types: dict[str, int] = {}  # of its last own page
+        self.types: dict[str, int] = {}  # the declared columns of the last page that was read for it
         self.needs_text = False  # it has met a value that psycopg cannot load in binary
         self.first_tail: int | None = None  # at the first page
         self.caught_up = False  # its last own page has reached the end of the stream

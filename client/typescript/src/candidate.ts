@@ -12,7 +12,7 @@ export type Grant = { stream: Stream; term: bigint; tail: bigint; leaseMs: numbe
 /** What all attempts to get and keep one claim share. With its token, none waits for the lease of an earlier one. */
 export class Candidate {
   readonly object: string; // as statements name it
-  readonly settings: string; // for each of its sessions
+  readonly settings: string; // SQL that runs in each of its sessions
   readonly #token = randomUUID();
   readonly #name: string;
   #leaseMs?: number;
@@ -53,7 +53,7 @@ export class Candidate {
       return { stream, term: row.term, tail: row.tail_entry_id, leaseMs: this.#leaseMs, renewal: await this.renew() };
     } catch (error) {
       if (hasCode(error, "55P03")) return undefined;
-      if (!row && this.kind === "STREAM" && hasCode(error, "55000")) throw error; // it is another service's
+      if (!row && this.kind === "STREAM" && hasCode(error, "55000")) throw error; // the stream is another service's
       const streamRenamed = this.kind === "CONSUMER" && hasCode(error, "42P01");
       throw streamRenamed || hasCode(error, "WA001", "WA002", "55000") ? this.session.fail(error) : error;
     }

@@ -76,9 +76,10 @@ func (j *job) setColumns(t time.Time, later *stream, changes []state.NameChange)
 	}
 }
 
-// withKeptNames returns then, the schema at a time between the job's record and a later one, with the names that its key and
-// its counter have in both records. The job's record does not store a default name. If ALTER TABLE has renamed the table
-// or the column since, the default is another one, although the name has stayed.
+// withKeptNames returns a copy of the parameter then, which is the schema at a time between the job's record and a later
+// one. If the key or the counter has the same name in both records, the copy gets that name. This is needed because a
+// record does not store a default name, which is derived from the names of the table and the column. A rename by ALTER
+// TABLE changes that default, but keeps the actual name.
 func (j *job) withKeptNames(then, later *state.Schema) *state.Schema {
 	then = new(*then)
 	if name := later.KeyName; name != "" && name == j.Schema.OwnKeyName(j.Name) {

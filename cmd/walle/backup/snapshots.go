@@ -10,8 +10,8 @@ import (
 )
 
 // The Go client's Replicate writes the log of a state machine. Such a log is usable only from its first entry or from
-// a snapshot. Nothing declares that a stream is such a log, so the backup recognizes one by its entries: see package
-// statelog.
+// a snapshot. The option service does not identify such a log: older logs lack it, and other programs use it too. So
+// the backup recognizes the log by its entries: see package statelog.
 const (
 	// The sizes of the fields in a mark, which is an entry that ends a snapshot or refers to a checkpoint.
 	snapshotFieldBytes  = 72

@@ -15,8 +15,8 @@ import (
 
 // A statement's command tag arrives before the commit, so the tag does not tell whether the change was kept. The
 // console has to ask the node. The console sends a script in parts, which it cuts only where a transaction or a
-// savepoint may begin or end. So the statements of one part are committed or rolled back together, and the
-// transactions are the same as if the script were sent as a single query.
+// savepoint may begin or end. So the statements of one part are committed or rolled back together, and the same
+// changes are committed as if the script were sent as a single query.
 //
 // Just before a statement that controls a transaction, the part sets partSetting to the part's number. A setting is
 // rolled back with its transaction or savepoint. So if the node shows a lower number afterwards, it has rolled back

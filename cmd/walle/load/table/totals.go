@@ -44,7 +44,7 @@ type figure struct {
 	value, unit amount
 }
 
-// sectionsMax limits the sections of a file that are remembered, besides the first.
+// sectionsMax limits the length of totals.sections, not counting its first element.
 const sectionsMax = 32
 
 // totals recognizes the rows of totals in a delimited file.
@@ -115,7 +115,7 @@ func (t *totals) isLabelledSum(cells []cell, isLast func() bool) bool {
 	return false
 }
 
-// isTellingSum is isSum for an amount other than zero.
+// isTellingSum is like isSum, but is false for a zero, which would match any field that has had no amounts.
 func (t *totals) isTellingSum(f figure, since sums) bool {
 	return f.value[0] != 0 && t.isSum(f, since)
 }

@@ -33,7 +33,8 @@ type Run struct {
 
 // Audit begins to check the entries of a stream that are archived by now.
 func (s *Service) Audit(ctx context.Context, id replication.StreamID) (*Audit, error) {
-	// Read the replicas' first entry before the catalog, so that the catalog covers every evicted entry.
+	// Read the replicas' first entry before the catalog. Every entry that was evicted below it is then listed as
+	// archived in the snapshot.
 	local, _ := s.cfg.Engine.Tiers.Local(id)
 	snapshot, err := s.cfg.Catalog.Refresh(ctx)
 	if err != nil {

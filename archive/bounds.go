@@ -9,7 +9,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A replica cannot tell a trim from an eviction, and may hear of one before its node's catalog does:
+// A replica cannot tell a trim from an eviction, which removes entries that the archive still has. It may also hear of
+// an eviction before its node's catalog does:
 //
 //  1. C hears nothing from the catalog's writer.
 //  2. A stream gets local_retention. A archives its first 100 entries, and evicts them.
@@ -31,9 +32,9 @@ func (t *trimPoints) of(d *state.Desc) replication.EntryID {
 	return 0
 }
 
-// note records that the entries of a stream below local are trimmed, unless the catalog shows archived entries or
-// a recovery. local is the first entry of the replicas. The caller must have read the snapshot before, then local,
-// and then the snapshot fresh, in that order.
+// note records that the entries of a stream below local are trimmed, unless the catalog shows archived entries or a
+// recovery. local is the first entry of the replicas. The caller must have read the arguments in this order: before,
+// local, fresh.
 func (t *trimPoints) note(before, fresh *state.Snapshot, id replication.StreamID, local replication.EntryID) {
 	old, known := before.StreamByID(id)
 	d, ok := fresh.StreamByID(id)
@@ -59,7 +60,7 @@ func (s *Service) beginning(snapshot *state.Snapshot, id replication.StreamID, l
 	if !x.Empty() {
 		return engine.Archived{First: x.First, Last: x.Last}, true
 	}
-	first := max(x.First, min(s.trims.of(&d), local)) // local decreases if the node forgets a failed trim
+	first := max(x.First, min(s.trims.of(&d), local)) // local decreases if the node forgets a trim that has failed
 	return engine.Archived{First: first}, first >= local
 }
 

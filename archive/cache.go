@@ -19,7 +19,7 @@ import (
 type cache struct {
 	limit   int64
 	room    *semaphore.Weighted // limits the requests in progress: see weigh
-	closing context.Context     // is cancelled by close
+	closing context.Context     // cancelled by close
 	stop    context.CancelFunc
 	loads   sync.WaitGroup
 
@@ -38,7 +38,7 @@ type item struct {
 	value   any
 	err     error
 	bytes   int64
-	holders int           // the number of windows that pin the item in the cache
+	holders int           // the number of windows that hold the item; a held item is not evicted
 	element *list.Element // nil while it is loading
 }
 
@@ -63,7 +63,7 @@ const (
 	// loadsAtOnce limits how many requests a node has in progress for readers. Additional requests wait.
 	// Read-ahead may use up to aheadMax of them.
 	loadsAtOnce = 96
-	// leastLoadBytes is how much the requests in progress may load together, even if the cache is smaller.
+	// leastLoadBytes is the lower bound of loadBytes, so that a small cache does not throttle requests.
 	leastLoadBytes = 32 << 20
 	// loadTimeout limits how long a load may go without progress, including the wait for its turn to send a request.
 	loadTimeout = 30 * time.Second

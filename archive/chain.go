@@ -9,10 +9,10 @@ import (
 // chainBefore computes the chain of the entry before e from e alone, so it works even if that earlier entry is
 // lost.
 //
-// Chain.Next is XXH64 of two words: the earlier chain, and the entry's sum. Each step of that hash is a bijection,
-// so the hash can be run backwards when the second word is known. Without this, the first intact entry after a
-// damaged range would have to be abandoned too, because no object or backup could record the chain that the entry
-// follows.
+// Chain.Next is XXH64 of two words: the earlier chain, and the entry's sum. Each step of that hash is a bijection, so
+// the hash can be run backwards when the second word is known. An object or a backup has to record the chain that
+// precedes its first entry. Without chainBefore, that chain would be unknown for the first intact entry after a damaged
+// range, and the entry would have to be abandoned too.
 func chainBefore(e *replication.Entry) replication.Chain {
 	h := uint64(e.Chain)
 	h = divide(h^h>>32, prime3)

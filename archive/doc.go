@@ -4,8 +4,8 @@
 //	trimmed | First ............................. Last                       objects; the catalog has both ends
 //	                               local ........................ Commit     the members
 //
-// Entries below local are evicted. To a replica that is a trim, so the protocol, repair and changes of members
-// know nothing of the archive.
+// Entries below local are evicted: only the archive has them. To a replica an eviction looks like a trim, so the
+// protocol, repair and changes of members know nothing of the archive.
 //
 // # Terms
 //
@@ -21,8 +21,8 @@
 //
 // # Rules
 //
-//	A1  An object never changes, and its name has its checksum and that of the previous object. So any member may write
-//	    it, twice does no harm, and the catalog's Head picks a stream's objects from a listing.
+//	A1  An object never changes, and its name has its checksum and that of the previous object. Any member may write
+//	    it, even twice. The catalog's Head, the checksum of the last object, picks a stream's objects from a listing.
 //	A2  Last rises only after another node has read the object back, and found its own chain in it. Entries are evicted
 //	    only up to Last, after the stream's record includes them, and after their object was read back just before.
 //	A3  An object is deleted only below a trim or after a drop that the catalog has committed, and a day later. Never

@@ -45,8 +45,8 @@ func PublicDamage(err error) error {
 	return errors.New("the stream's record is unusable, or the archive contradicts the replicas")
 }
 
-// unreadableError is the finding that the store has not returned an entry. The store may work otherwise: a lifecycle
-// rule moves only old objects to a class that cannot be read.
+// unreadableError is the finding that the store has not returned an entry. Other requests may still succeed: for
+// example, a lifecycle rule moves only old objects to a storage class that cannot be read.
 type unreadableError struct {
 	error
 	entry replication.EntryID

@@ -37,7 +37,7 @@ type Finding struct {
 	Stream  replication.StreamID
 	Trouble Trouble
 	Err     error     // the latest error
-	Since   time.Time // when the trouble began, counted from its last interruption
+	Since   time.Time // when the finding was opened; it has been open ever since
 }
 
 // Findings holds the open findings of one node, at most one for each stream and kind. It is safe for concurrent

@@ -82,7 +82,7 @@ func (r Root) streams(ctx context.Context) ([]replication.StreamID, error) {
 
 var errNoRecord = errors.New("the stream's record is missing")
 
-// recordAttempts is how often a record is looked for. One attempt is not enough, because a running cluster may replace
+// recordAttempts limits the attempts to read a record. One attempt is not enough, because a running cluster may replace
 // a record after it was listed and before it is read.
 const recordAttempts = 5
 
@@ -116,8 +116,8 @@ func (h *Holding) readRecord(ctx context.Context) error {
 // Manifest returns the stream's objects, including objects of trimmed entries that are not deleted yet.
 //
 // The result also includes objects that continue the stream beyond the record. Such objects hold committed entries
-// whose record is lost or was never written. They are left out at a contested location, where they may belong to
-// another history.
+// whose record is lost or was never written. They are left out if the record is Contested: a copy of the cluster may
+// then have written them.
 func (h Holding) Manifest() object.Manifest {
 	r := h.Record
 	head := object.Name{Last: r.Last.ID, Chain: r.Last.Chain, Recovered: r.Recovered, Sum: r.Head}

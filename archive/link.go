@@ -17,8 +17,8 @@ import (
 // chains of the objects after the last page. Each such list comes from a single history. So if one chain in a list
 // is known to be the stream's, all earlier chains in the list are too, whichever cluster wrote it.
 
-// link picks the stream's objects from a listing. The parameter whole describes those objects as if they were one
-// object.
+// link picks the stream's objects from a listing. The parameter whole describes the wanted objects as if they were one:
+// it has their span, and the chain and Sum of the last.
 func (st *Stream) link(ctx context.Context, listed []object.Name, whole object.Name) (m object.Manifest, err error) {
 	var own ancestry
 	trusted := func(n object.Name) bool { return own[n.Chain] || (!st.Contested && survives(st.Desc, n)) }
@@ -46,8 +46,8 @@ func (a ancestry) learn(chains []replication.Chain) {
 	}
 }
 
-// ancestryOf uses records and pages to prove which objects below the linked ones belong to the stream. It returns
-// nil if the listing has no such object.
+// ancestryOf uses records and pages to prove which chains belong to the stream. The proof is needed for listed objects
+// that lie below a hole, where the links of the manifest linked end. It returns nil if no such object is listed.
 func (f Folder) ancestryOf(ctx context.Context, listed []object.Name, linked object.Manifest, whole object.Name) (ancestry, error) {
 	own, below := ancestry{whole.Chain: true}, whole.Span()
 	if len(linked) > 0 {
@@ -100,8 +100,8 @@ func chainsOf(m object.Manifest) (chains []replication.Chain) {
 	return chains
 }
 
-// SetChains stores in the record the chains that no page of the stream's outline has. A record of timeline 0 gets
-// none, because release 0.4 would refuse such a record.
+// SetChains sets r.Chains from the stream's outline (see manifest.go): the chains of the last page and of the objects
+// after it. A record of timeline 0 gets none, because release 0.4 would refuse such a record.
 func (r *Record) SetChains(outline object.Manifest) {
 	from := len(outline) - 1
 	for from > 0 && !outline[from].IsPage() {

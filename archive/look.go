@@ -42,12 +42,13 @@ func (o *Ownership) Look(ctx context.Context, at state.Location) error {
 	return root.register(ctx, cfg.Self, own)
 }
 
-// judge sets the Access for the current timeline of a.
+// judge computes the standing of the current timeline of a, and stores it in the location's Access. If the cluster may
+// write there, judge also writes the missing files of its timelines.
 func (o *Ownership) judge(ctx context.Context, root Root, marker marker, a *state.Archive, t tenure) error {
 	at, id := t.Location, a.Timelines.Current()
 	before := o.Access(at)
-	// Only the records show whether an ancestor timeline has kept writing after the fork. They need not be listed
-	// once this timeline is adopted, or is already known to have a rival.
+	// Only the records show whether an ancestor timeline has kept writing after its child began, which makes the
+	// ancestor a rival. They need not be listed once this timeline is adopted, or is already known to have a rival.
 	settled := before.Line.Last() == id && before.Judged == timeline.Owned || a.Disputed(at.ID)
 	tree, a, err := o.readTree(ctx, root, id, !settled)
 	if err != nil {
@@ -86,8 +87,8 @@ func (o *Ownership) judge(ctx context.Context, root Root, marker marker, a *stat
 	return err
 }
 
-// readTree lists the timelines at a location. It then reads the catalog, and fails if the cluster's current
-// timeline is no longer own. Otherwise a later timeline of this same cluster would look like a rival.
+// readTree lists the timelines at a location. It then reads the catalog, and fails with state.ErrMovedOn if the cluster
+// has left the timeline own. Without that check, a later timeline of this same cluster would look like a rival.
 func (o *Ownership) readTree(ctx context.Context, root Root, own timeline.ID, withRecords bool) (tree timeline.Tree, a *state.Archive, err error) {
 	tree = timeline.NewTree()
 	if withRecords {

@@ -33,7 +33,7 @@ func Holes(m object.Manifest, want object.Span, lost state.LostRanges) (holes []
 	return holes
 }
 
-// Unexpected returns err, unless it is only about entries that were abandoned.
+// Unexpected returns err, or nil if err only reports damage to entries that an operator has abandoned.
 func (st *Stream) Unexpected(err error) error {
 	if damage, ok := errors.AsType[*DamageError](err); ok && st.IsAbandoned(damage.First, damage.Last) {
 		return nil

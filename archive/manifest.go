@@ -53,8 +53,8 @@ func (s *Service) Manifest(ctx context.Context, st *Stream, want object.Span) (o
 	return s.ManifestStart(ctx, st, want, math.MaxInt)
 }
 
-// ManifestStart is like Manifest, for a caller that uses only the first objects of the wanted entries. The parameter
-// few says how many. Later pages are not expanded.
+// ManifestStart is like Manifest, but stops expanding pages once it has found as many wanted objects as the parameter
+// few says.
 func (s *Service) ManifestStart(ctx context.Context, st *Stream, want object.Span, few int) (object.Manifest, error) {
 	outline, err := s.outline(ctx, st, want)
 	if err != nil {
@@ -70,7 +70,8 @@ func (s *Service) ManifestStart(ctx context.Context, st *Stream, want object.Spa
 	})
 }
 
-// Outline returns the outline of all archived entries. The sizes in it add up to that of their objects.
+// Outline returns the outline of all archived entries. A first page that is partly trimmed is expanded, so that the
+// sizes in the result count no trimmed objects.
 func (s *Service) Outline(ctx context.Context, st *Stream) (object.Manifest, error) {
 	outline, err := s.outline(ctx, st, SpanOf(st.Extent()))
 	if err != nil || len(outline) == 0 || outline[0].First == st.Extent().First {
@@ -176,8 +177,8 @@ func (s *Service) listOutline(ctx context.Context, st *Stream) (object.Manifest,
 // continued completes an outline by adding the later objects. The parameter begun is the outline's beginning, and may
 // be empty. It returns nil unless the links lead from the catalog's Head back to begun (A1).
 //
-// An archive of release 0.4, or one that has just moved, may have millions of objects and no pages. So each batch
-// of the listing except the last is turned into pages immediately. That bounds the memory, and lets a node that
+// An archive that release 0.4 has written, or that has just moved, may have millions of objects and no pages. So each
+// batch of the listing except the last is turned into pages immediately. That bounds the memory, and lets a node that
 // restarts resume after those pages.
 func (s *Service) continued(ctx context.Context, st *Stream, begun object.Manifest) (_ object.Manifest, rest Listing, _ error) {
 	x := st.Extent()

@@ -147,9 +147,9 @@ func (s *Service) checkDeparture(ctx context.Context, a *state.Archive, how Depa
 
 // writeAtFormer calls write if the cluster may change the location that it is leaving.
 //
-// Without a note, that location would look complete to a recovery from earlier disk snapshots. So a failure is
-// returned as a *NoteError, with two exceptions. One is a forced move. The other is a Foreign location: its
-// history continues in the cluster that owns it, and a copy of that cluster must be able to leave it.
+// Without a move note, a cluster that is recovered from earlier disk snapshots would take that location for complete.
+// So a failure is returned as a *NoteError, with two exceptions. One is a forced move. The other is a Foreign location,
+// which this cluster may only read: another cluster owns it, and a copy must still be able to leave it.
 func (s *Service) writeAtFormer(ctx context.Context, from state.Location, how Departure, write func(context.Context, Root) error) error {
 	o := s.Ownership
 	limited, cancel := context.WithTimeout(ctx, noteTimeout)

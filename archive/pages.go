@@ -147,9 +147,9 @@ func (s *Service) pageAhead(ctx context.Context, st *Stream, begun object.Manife
 // pagesAtOnce is how many pages are written at the same time.
 const pagesAtOnce = 10
 
-// addPages groups the objects of the parameter rest into new pages, appends the new pages to the parameter pages, and
-// stores the new pages if this node may write. It leaves at least spare objects ungrouped. It returns all pages and
-// the remaining objects, even with an error.
+// addPages groups the objects in rest into new pages, and appends them to the given pages. It also stores the new
+// pages, if this node may write. It leaves at least spare objects ungrouped. It returns all pages and the remaining
+// objects, even with an error.
 func (s *Service) addPages(ctx context.Context, st *Stream, pages, rest object.Manifest, spare int) (_, _ object.Manifest, _ error) {
 	var writing errgroup.Group
 	writing.SetLimit(pagesAtOnce)

@@ -164,7 +164,7 @@ func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, f
 			all.First = m[i-1].Last + 1
 		}
 		if _, ok := m.Find(all.First); !ok && all.First <= all.Last {
-			if all.First, err = r.firstSince(ctx, m.Holes(all)[0], wall); err != nil { // stand-ins may have the entries
+			if all.First, err = r.firstSince(ctx, m.Holes(all)[0], wall); err != nil { // see stand_in.go
 				return 0, err
 			}
 		}

@@ -9,7 +9,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// aheadMax is how many frames a scan reads ahead. With 100 ms for a request, that is enough for 300 MB/s.
+// aheadMax is how many frames a scan reads ahead. With frames of 512 KiB and 100 ms for a request, that is enough for
+// 300 MB/s.
 const aheadMax = 64
 
 // lookahead starts to load what a scan will need next. A frame can be requested only once its index has arrived, and
@@ -22,7 +23,8 @@ type lookahead struct {
 	frames  int // how many frames to read ahead
 }
 
-// advance adds parts to the window until that is full. It returns the first page or index that is still on its way, or nil.
+// advance adds parts to the window until the window is full. It returns the first page or index that is still on its
+// way, or nil.
 func (a *lookahead) advance(ctx context.Context) (pending *item) {
 	id, more := a.run.Start(), true
 	for frames := a.frames; more && frames > 0; {

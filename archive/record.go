@@ -60,7 +60,7 @@ func RecordOf(s *state.Snapshot, d state.Desc) Record {
 // includes those jumps even if no entry was written after them.
 func (r Record) Term() replication.Term { return max(r.Last.Term, replication.Term(r.Config)<<32) }
 
-// Recorded converts the record, which was found at location at, into the form that a recovered catalog takes.
+// Recorded converts the record, which was found at location at, into the form in which a recovered catalog stores it.
 func (r Record) Recorded(at state.LocationID) *state.Recorded {
 	s := &r.Stream
 	return &state.Recorded{

@@ -13,7 +13,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// recordFile is a record, or the note that a stream was dropped. Timeline 0 has shorter names:
+// recordFile is a record, or the note that a stream was dropped. Its name is shown on the left, and its shorter name on
+// timeline 0 on the right:
 //
 //	REVISION-SUM.TIMELINE.json    REVISION-SUM.json
 //	REVISION-dropped.TIMELINE     dropped
@@ -22,7 +23,7 @@ type recordFile struct {
 	timeline timeline.ID
 	revision uint64
 	sum      string // the checksum, or droppedName
-	marked   bool   // release 0.4 has marked the record as unconfirmed
+	marked   bool   // a file of release 0.4 says that a clone may have written the record
 }
 
 const droppedName = "dropped"

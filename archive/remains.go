@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// checkRemains returns an error if some entries of a loss can still be read. One flipped bit makes an object unusable
-// for moves and restores, but spoils only one of its frames.
+// checkRemains returns an error if some entries of the span whole, which is about to be abandoned, can still be read.
+// One flipped bit makes an object unusable for moves and restores, but spoils only one of its frames.
 func (l *lossSearch) checkRemains(ctx context.Context, whole object.Span) error {
 	var queries []string
 	for _, n := range l.damaged {

@@ -61,9 +61,9 @@ func (r Root) UnregisterExcept(ctx context.Context, keep ...replication.NodeID) 
 	return nil
 }
 
-// metaMount is the key under which a node saves its Site.Mount on its own disk. A Foreign cluster cannot register
-// in the archive. So only this value can tell that cluster's recovery that a disk is not a snapshot, and therefore
-// has missed no move.
+// metaMount is the key under which a node saves its Site.Mount on its own disk. If the saved value still matches, the
+// disk is not a snapshot, so its catalog cannot have missed a move of the archive. The recovery of a Foreign cluster
+// has no other way to tell, because such a cluster cannot register its sites in the archive.
 const metaMount = "archive-mount"
 
 // saveMount saves the node's Site.Mount. A failure is ignored: a later recovery then asks the operator.

@@ -14,7 +14,7 @@ import (
 // Several objects may have an entry, and the manifest picks one of them by its name alone:
 //
 //  1. An upload writes the entries 1..11, and fails. The next one writes 1..16.
-//  2. That object disappears. A repair writes 12..16, which the store cuts off. Pages now list 1..11 and 12..16.
+//  2. The object 1..16 disappears. A repair writes 12..16, which the store truncates. Pages now list 1..11 and 12..16.
 //  3. An operator puts 1..16 back.
 //
 // So before a reader reports damage, it tries the other objects with its entry: the stand-ins. Their chains must prove
@@ -64,8 +64,8 @@ type standInKey struct {
 	linked object.Name
 }
 
-// standIns returns the other objects that hold entries of linked, the object that the manifest has picked. It
-// searches the store only on the second try of a read. The first try uses the cached result.
+// standIns returns the other objects that hold entries of linked, the object that the manifest has picked. It searches
+// the store only on the second try of a read (see reading). The first try uses the cached result, if any.
 func (r reader) standIns(ctx context.Context, linked object.Name) ([]object.Name, error) {
 	key := standInKey{r.stream.outlineKey(), linked}
 	if !r.relist {
@@ -92,9 +92,8 @@ func (r reader) standIns(ctx context.Context, linked object.Name) ([]object.Name
 	return found, nil
 }
 
-// overlapping lists the other objects whose ids overlap those of the object in the parameter linked, in descending
-// order of their last entries. Listing a long stream takes minutes, so it looks back only batchPages pages, which is
-// far more than one object spans.
+// overlapping lists the other objects that have ids in common with linked, in descending order of their last entries.
+// Listing a long stream takes minutes, so it looks back only batchPages pages, which is far more than one object spans.
 func (r reader) overlapping(ctx context.Context, linked object.Name) ([]object.Name, error) {
 	outline, err := r.outline(ctx, r.stream, object.Span{First: linked.Last, Last: linked.Last})
 	if err != nil {

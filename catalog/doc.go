@@ -9,8 +9,8 @@
 //
 //	statement.go   Statements checks a request, and makes a change                   start here
 //	draft.go       Draft collects the changes of a transaction instead, and commits them as one
-//	preparation.go Preparations has the entries before that one, and abandons the commits of nodes that have failed
-//	version.go     Versions says whether all nodes support it
+//	preparation.go Preparations writes the entries that precede such a commit, and abandons the commits of failed nodes
+//	version.go     Versions says whether all nodes support a change
 //	writer.go      Propose appends the change, or sends it to the node that writes the system stream (call.go)
 //	follow.go      on every node: applies each entry, and publishes an immutable Snapshot
 //	host.go        creates and freezes this node's replicas as the fold says
@@ -21,10 +21,10 @@
 // Work that takes many steps, such as moving a replica, is done by the jobs of package control. They read snapshots,
 // call Propose, and use these parts of a Catalog:
 //
-//	queue.go       the streams that need their attention
+//	queue.go       the streams that need a job's attention
 //	presence.go    which nodes are absent, and since when
-//	copies.go      the copies that nodes have set aside
-//	lease_wait.go  how long claims wait after a recovery; undone.go has the catalog from before it
+//	copies.go      the copies of streams that nodes keep although they no longer count
+//	lease_wait.go  how long claims wait after a recovery; undone.go has the catalog from before the recovery
 //
 // The log of a consumer is a stream too: consumer.go and position.go have what package consumer needs of the catalog.
 //

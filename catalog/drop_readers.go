@@ -12,8 +12,8 @@ import (
 )
 
 // watchLease notes which nodes hold a lease of a stream, and must be called before the stream is dropped. Call the
-// returned function after awaitWriterInformed. That function waits until those nodes have heard of the drop, or their
-// leases have expired. Otherwise:
+// returned function after awaitWriterInformed. The returned function waits until those nodes have heard of the drop, or
+// their leases have expired. Otherwise:
 //
 //  1. The writer on A is cut off. B and C delete their replicas, and with them the record of its lease.
 //  2. Nothing can be appended any more, so DROP returns.

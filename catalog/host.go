@@ -27,7 +27,7 @@ func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	if !d.Config.Has(self) {
 		return nil
 	}
-	if d.Consumer != nil { // disk space may be freed only once the consumer has acknowledged more entries
+	if d.Consumer != nil { // acknowledgements must work on a nearly full disk, since trims may wait for them
 		e.UseReserve(d.ID)
 	}
 	if d.Archived != nil && slices.Contains(d.Recovery.Survivors, self) {

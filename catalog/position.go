@@ -14,7 +14,7 @@ import (
 func (c *Catalog) ProgressOf(ctx context.Context, d state.Desc) (state.Progress, error) {
 	starting, cancel := c.bounded(ctx)
 	defer cancel()
-	err := c.awaitCaughtUp(starting) // until then the snapshot may have a RESTART that is not committed
+	err := c.awaitCaughtUp(starting) // before that, the snapshot may show an uncommitted ALTER CONSUMER … RESTART
 	if err == nil {
 		d, err = c.AwaitRecovered(ctx, d)
 	}

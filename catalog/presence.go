@@ -15,8 +15,8 @@ type Presence struct {
 
 	mu     sync.Mutex                       // guards what follows
 	absent map[replication.NodeID]time.Time // when each absent node was first seen to be disconnected
-	// small is when the cluster last had fewer than five nodes, or when this node started. It is zero once the system
-	// stream has had five replicas.
+	// The field small is the last time at which the cluster was seen with fewer than five active nodes, or else this
+	// node's start. It is zero once the system stream has had five replicas. View.Young is computed from it.
 	small time.Time
 }
 

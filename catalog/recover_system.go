@@ -29,7 +29,8 @@ func prepareSystem(s *state.Snapshot, disk Disk, self replication.NodeID, config
 	member := s.System().Has(self) && !s.VoidsSystem(state)
 	write := replication.Write{Stream: replication.SystemStream, Seq: 1, Below: saved.ID + 1, Commit: max(log.Commit, saved.ID), State: &state}
 	switch gaps := state.Gaps; {
-	// If the node was once a member, the saved catalog covers its replica's committed entries.
+	// Start an empty log after the saved catalog. A former member loses nothing by that, because its saved catalog
+	// covers its replica's committed entries.
 	case !member || !reaches(disk, log, saved):
 		state = replication.State{Config: config, Promised: 1, Released: true, History: replication.History(nil).Extend(1, saved.ID+1)}
 		write.Truncate, write.Above, write.Commit = true, saved.ID, saved.ID
@@ -52,9 +53,10 @@ func writeDurably(disk Disk, write replication.Write) error {
 	return pending.Wait()
 }
 
-// cutDoubtful truncates the log before the first change that is not known to be committed, and that would do harm if
-// the recovery committed it. Such a change may have failed long ago. The cluster has then gone on using the stream or
-// the node that the change drops, or has given the id of the stream that it creates to another stream.
+// cutDoubtful truncates the system stream's log before the first change that is not known to be committed, and that
+// would do harm if the recovery committed it. Such a change may have failed long ago. If it is a drop, the cluster may
+// have gone on using the stream or the node. If it creates a stream, the cluster may have given the same id to another
+// stream.
 func cutDoubtful(disk Disk) error {
 	saved, err := savedPosition(disk)
 	if err != nil {

@@ -11,11 +11,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// saver writes the fold to disk soon after every change. If the nodes with the system stream are lost, the saved fold
-// is all that tells a node what its replicas are.
+// saver writes the fold, the catalog's state in memory, to disk soon after every change. If the nodes with the system
+// stream are lost, the saved fold is all that tells a node what its replicas are.
 //
-// It writes in a goroutine of its own, because a node whose disk hangs must still follow the catalog. Changes that
-// arrive during the pause after a write are saved together by the next write.
+// The saver writes in a goroutine of its own, because a node whose disk hangs must still follow the catalog. Changes
+// that arrive during the pause after a write are saved together by the next write.
 type saver struct {
 	catalog *Catalog
 	next    atomic.Pointer[state.Fold] // the fold to write next; nil if there is none
@@ -90,9 +90,9 @@ func (s *saver) flush() {
 	}
 }
 
-// write writes f once the overdue changes of replicas are finished. The next start continues after f, so it would
-// never delete the replica of a stream that f has dropped. It does not wait for changes of the system stream's
-// replica, because those wait for this write (updater.save).
+// write saves f, but first waits for the overdue changes of replicas, such as deletions. After a restart the node
+// applies only the entries that follow f, so it would never repeat an unfinished deletion. write does not wait for
+// changes of the system stream's replica, because those wait for this write (updater.save).
 func (s *saver) write(f *state.Fold) error {
 	c := s.catalog
 	upkeep := c.cfg.Engine.Upkeep

@@ -10,8 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// waiting holds the requests of this node whose entries have not been applied to the fold
-// yet.
+// waiting holds the requests of this node whose entries have not been applied to the catalog yet.
 type waiting struct {
 	mu sync.Mutex // guards what follows
 	on map[state.RequestID]*waiter
@@ -19,8 +18,8 @@ type waiting struct {
 
 // waiter receives the outcome of a request.
 type waiter struct {
-	// The field out is zero if the node has missed the outcome. Setting out.Err would wrongly say that the fold has
-	// refused the entry.
+	// The field out is zero if the node has missed the outcome. That failure is only in err, because out.Err would
+	// wrongly say that the catalog has refused the change.
 	out  state.Outcome
 	err  error              // out.Err, or an error that wraps ErrOutcomeMissed
 	held bool               // the outcome has arrived, and waits for a snapshot that shows its change

@@ -23,7 +23,8 @@ type watchList struct {
 }
 
 // Watch calls distrusted once if the CA of a verified certificate leaves ca.crt before stop is called. The caller then
-// closes the connection, on which a stolen key would otherwise work for ever. distrusted must not block.
+// closes the connection. Otherwise a connection that was opened with a stolen key could stay open for ever. distrusted
+// must not block.
 //
 // Expiry ends no connection, as in PostgreSQL: the owner of a certificate has usually renewed it long before it
 // expires.

@@ -37,7 +37,7 @@ type order struct {
 	ctx context.Context
 	cursor
 	givenKey *any
-	alone    bool // the node refused it in a shared statement, and will say why if it is sent alone
+	alone    bool // the node refused the order in a shared statement; sent alone, it gets the reason
 
 	page page
 	err  error
@@ -49,7 +49,7 @@ func newBacklog(c *Client, s stream) *backlog {
 	return &backlog{client: c, stream: s, ctx: ctx, stop: stop, together: maxTogether}
 }
 
-// read returns the page after a cursor. It sets the cursor's key if one is given.
+// read returns the page after a cursor. If key is not nil, read also stores its text form in from.key.
 func (b *backlog) read(ctx context.Context, from *cursor, key *any) (page, error) {
 	o := &order{ctx: ctx, cursor: *from, givenKey: key, done: make(chan struct{})}
 	b.mu.Lock()

@@ -37,8 +37,8 @@ type Client struct {
 	preferred atomic.Int32     // index of the host to try first
 	lookups   atomic.Uint32    // rotates the addresses of a host that has several
 
-	signsOfLife sync.Map // maps a node's address to the *atomic.Uint64 that its watchdogs share
-	sidings     sync.Map // maps the index of a host to its *siding
+	signsOfLife sync.Map // maps a node's address to its watchdog.signsOfLife
+	sidings     sync.Map // maps the index of a host to its *siding, an extra connection for renewals
 	queries     *gate    // limits the queries that every replica or follower makes for itself
 	retries     *gate    // like the gate queries, but for queries that keep failing
 

@@ -93,8 +93,8 @@ func (c *Client) prepareConsumer(ctx context.Context, consumer stream, createOn,
 	})
 }
 
-// turn is one claim of a consumer, on one connection. Unlike a Claim it does not move: a RESTART or a recovery may have
-// changed the position meanwhile, so the next turn always begins where the cluster says.
+// turn is one claim of a consumer, on one connection. Unlike a Claim it does not move to another node: a RESTART or a
+// recovery may have changed the position meanwhile, so the next turn always begins where the cluster says.
 type turn struct {
 	candidate *candidate
 	conn      *conn

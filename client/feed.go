@@ -93,7 +93,7 @@ func (f *feed) next(ctx context.Context, at *Position, wanted filter) (Entry, er
 		if f.err != nil {
 			return Entry{}, f.err
 		}
-		if passed > len(f.recent) { // the follower's term is compared when the feed gets there
+		if passed > len(f.recent) { // the follower is ahead; its term is compared once the feed has caught up
 			f.await(ctx, everyEntry)
 		} else if quietTo := f.await(ctx, wanted); quietTo.Entry > at.Entry {
 			*at = quietTo

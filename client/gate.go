@@ -9,9 +9,10 @@ import (
 // gate is a semaphore that lets a few goroutines work at a time, so that a burst of queries shares a few
 // connections.
 //
-// A goroutine whose work is slow loses its place and continues without one, because a stream without a majority
-// must not hold up the others. If all work is slow, because the cluster is far away or overloaded, places are kept
-// longer, so that only about four times as many goroutines work as there are places.
+// Each working goroutine holds one place of the gate. If its work is slow, it loses that place and continues without
+// one, because a stream without a majority must not hold up the others. If all work is slow, because the cluster is far
+// away or overloaded, places are kept longer, so that only about four times as many goroutines work as there are
+// places.
 type gate struct {
 	places chan struct{}
 	took   atomic.Int64 // how long the slowest of the recent pieces of work has taken

@@ -7,14 +7,16 @@ import (
 	"time"
 )
 
-// A hand-over is a resignation at a good moment: the successor is ready, and claims as soon as it is notified.
+// In a hand-over, a leader resigns a partition at a good moment: the successor is ready, and claims as soon as it is
+// notified.
 
 const (
 	// maxHandOvers is how many partitions an instance hands over at a time.
 	maxHandOvers = 4
 	// handOverTimeout limits the wait for one successor.
 	handOverTimeout = 2 * time.Second
-	// rosterSettles is how long the roster has to stay the same before leaders hand partitions over according to it.
+	// rosterSettles is how long the roster, the list of live instances, has to stay the same before leaders hand
+	// partitions over according to it.
 	rosterSettles = time.Second
 )
 
@@ -127,8 +129,8 @@ func (p *partition) betterLeader() string {
 	if name == "" || name == p.group.presence.self || g == nil || now() < p.handOver.until {
 		return ""
 	}
-	// This instance may have won the partition because the successor has died, so require a sign of life since
-	// then.
+	// This instance may have won the partition only because the successor has died. So require an announcement from the
+	// successor since that win.
 	heard := roster.instances[name].heard
 	alive := heard > time.Duration(p.wonAt.Load()) && now()-heard < 2*p.group.presence.interval
 	preferred := name == roster.preferred[p.stream] && p.group.hasSettled(roster)

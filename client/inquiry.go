@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// inquiry runs a probe or a scout in the background while a Read waits on a silent connection, so that the inquiry
-// never delays an answer. The goroutine of that Read owns it. The zero value means that no inquiry is running.
+// inquiry runs a check in the background while a Read waits on a silent connection, so that the check never delays an
+// answer. The check is a probe, which tests whether the node is frozen, or a scout, which looks for a better
+// connection. The goroutine of that Read owns it. The zero value means that no inquiry is running.
 type inquiry struct {
 	cancel context.CancelFunc
 	found  chan finding

@@ -76,7 +76,7 @@ type shape struct {
 	versioned  bool // its version follows the values
 	idempotent bool
 	returning  bool
-	defaults   string // a byte for each value up to the last Default: 1 for a Default, which has no parameter
+	defaults   string // a byte for each value up to the last Default: 1 if the value is Default, else 0
 }
 
 func (s shape) isDefault(column int) bool { return column < len(s.defaults) && s.defaults[column] == 1 }

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// needs is the part of an announcement that asks something of the leaders. Like the rest of the announcement, it is
-// only a hint. If the leaders do not receive it, the instance may have to fetch a checkpoint again.
+// Each instance of a service announces itself to the others (see presence). needs is the part of that announcement that
+// asks something of the leaders. Like the rest of the announcement, it is only a hint. If the leaders do not receive
+// it, the instance may have to fetch a checkpoint again.
 type needs struct {
 	// The instance is catching up, and needs the log after this entry.
 	After map[stream]int64 `json:"needs_after,omitempty"`
@@ -35,8 +36,8 @@ func needsOf(partitions []*partition, behind map[stream]bool) needs {
 	return n
 }
 
-// doubt records that another instance cannot fetch the checkpoint with this ID. A follower records that too,
-// because it may be the next leader.
+// doubt records that another instance cannot fetch the checkpoint with this ID. Followers record it too, because one of
+// them may be the next leader.
 func (r *Replica) doubt(id uint64) {
 	if id != r.machine.lastSeen().ID {
 		return

@@ -8,10 +8,12 @@ import (
 )
 
 // A partition fetches new entries with one walle.read() on a borrowed connection, and applies them after it has
-// returned the connection. So a slow state holds up no other. Fetching is only a shortcut: whatever is unusual,
-// such as a long backlog, a trim or another stream under the name, is left to [Replica.replay].
+// returned the connection. So a State that is slow to apply them holds up no other partition. Fetching is only a
+// shortcut: whatever is unusual, such as a long backlog, a trim or another stream under the name, is left to
+// [Replica.replay].
 //
-// Rejected: one tail() over all streams. Each new leader, each slow state and each error would restart it for all.
+// Rejected: one tail() over all streams. Each new leader, each slow State and each error would restart that statement
+// for all partitions.
 
 const (
 	maxFetchEntries = 8192

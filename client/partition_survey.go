@@ -44,7 +44,8 @@ func (ps *Partitions) surveyAll() {
 	}
 }
 
-// survey compares partitions with what one node knows. A stream without a majority only delays the survey.
+// survey compares partitions with what one node knows. It makes a partition repeat its LISTEN if the two disagree. A
+// stream without a majority only delays the survey.
 func survey(ctx context.Context, c *Client, partitions []*partition) error {
 	unseen, names := make(map[string]*partition), []string{}
 	for _, p := range partitions {

@@ -12,15 +12,16 @@ import (
 	"github.com/walle-log/walle/internal/pghost"
 )
 
-// Leaving a node is expensive: a claim needs several round trips and syncs on the next node. That pays off if only
-// one node is frozen. If all nodes stall, it turns a slow renewal into a lost lease. So a connection leaves a
-// silent node early only if there is a witness, a node that answers two probes while the silent node answers none:
+// Leaving a node is expensive: a claim needs several round trips and syncs on the next node. That pays off if only one
+// node is frozen. If all nodes stall, it turns a slow renewal into a lost lease. So a connection leaves a silent node
+// before its patience (see watchdog) has run out only if there is a witness, a node that answers two probes while the
+// silent node answers none:
 //
 //	own node    ── silence ──┤ probe ································┤ frozen
 //	a witness                    ├ probe ┤── steadyFor ──├ probe ┤
 
-// steadyFor is the pause between a witness's two probes. A container that is throttled by its CPU quota runs for
-// at most 100 ms at a time, and steadyFor is longer than that.
+// steadyFor is the pause between a witness's two probes. A container that is throttled by its CPU quota runs for at
+// most 100 ms at a time. steadyFor is longer, so one such burst cannot answer both probes.
 const steadyFor = 120 * time.Millisecond
 
 type dialer = func(context.Context) (net.Conn, error)

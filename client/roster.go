@@ -51,8 +51,8 @@ func affinity(instance string, s stream) uint64 {
 	return x ^ x>>31
 }
 
-// spread gives each partition to the instance with the greatest affinity that does not have its share yet. So loads are
-// even, and few partitions move besides those of an instance that comes or goes.
+// spread gives each partition to the instance with the greatest affinity among those that do not have their fair share
+// yet. So loads are even. When an instance comes or goes, few partitions move apart from its own.
 func spread(instances map[string]*instance) map[stream]string {
 	type bid struct {
 		instance string

@@ -13,14 +13,15 @@ import (
 )
 
 // sharedSession lets many partitions use one session. Each has a [seat], which looks like a connection of its own, so a
-// claim appends, renews and moves exactly as it does alone.
+// claim appends, renews and moves exactly as it would with its own session. A link is a claim's pipeline of requests.
 //
 //	link of p1 ── seat ──┐   whole requests, each up to its Sync
 //	link of p2 ── seat ──┼──────────────────────────────────────►  node
 //	link of p3 ── seat ──┘ ◄─ replies in the same order; notices by the name of their stream
 //
 // Replies are ordered, so a stream that stalls holds up all seats. The session then fails as a whole, early enough for
-// the claims to move by their tokens, and blames the seat whose reply was due.
+// the claims to move to other sessions. It marks the seat whose reply was due as blamed, so that this claim gets its
+// own session (see route).
 type sharedSession struct {
 	pool   *sessionPool
 	conn   *conn         // set before opened is closed
@@ -28,8 +29,9 @@ type sharedSession struct {
 	ctx    context.Context
 	end    context.CancelCauseFunc
 
-	// The node runs CLAIM, RELEASE and LISTEN one after the other, each with round trips to the members. So only one of
-	// them is in flight, and an append or a renewal never waits behind a hundred.
+	// The node runs CLAIM, RELEASE and LISTEN one after the other, each with round trips to the members. The field turn
+	// is a lock that keeps only one such statement in flight, so that an append or a renewal never waits behind a
+	// hundred of them.
 	turn chan struct{}
 	wake chan struct{} // there is something to send
 

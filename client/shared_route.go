@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// route decides whether the claims of one partition use a shared session. A claim gets its own session for a while
-// if it has held up a shared session, or if two shared sessions have failed under it in quick succession. In the
-// second case several streams may have stalled, and the claim's lease would not last until each of them is found.
+// route decides whether the claims of one partition use a shared session. A claim gets its own session for a while if
+// it has held up a shared session, or if two shared sessions have failed under it in quick succession. In the second
+// case several streams may have stalled. Each failure reveals only one of them, and the claim's lease would not last
+// through that many failures.
 type route struct {
 	pool   *sessionPool
 	stream stream
@@ -23,8 +24,8 @@ type route struct {
 
 const maxAlone = 5 * time.Minute
 
-// connect returns a seat, or a session of the claim's own. A claim in a hurry prefers the latter, because a shared session
-// runs one CLAIM after the other.
+// connect returns a seat in a shared session, or a session of the claim's own. A claim in a hurry prefers the latter,
+// because a shared session runs one CLAIM after the other.
 func (r *route) connect(ctx context.Context, inHurry bool) (session *conn, err error) {
 	alone := r.staysAlone()
 	if alone || inHurry {
@@ -37,8 +38,8 @@ func (r *route) connect(ctx context.Context, inHurry bool) (session *conn, err e
 	return session, err
 }
 
-// isInHurry reports whether a move has no time to wait for its turn in a shared session. The claims of a failed
-// session all move at once, so they are in a hurry even if the nodes are only half as slow.
+// isInHurry reports whether a move has no time to wait for its turn in a shared session. The claims of a failed session
+// all move at once, so for them the threshold is half of the one in sessionPool.isSlow.
 func (r *route) isInHurry() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -83,8 +84,9 @@ func (r *route) staysAlone() bool {
 // maxRejoins is how many claims return to shared sessions at a time.
 const maxRejoins = 16
 
-// gather brings some claims back to the shared sessions, unless the nodes are slow. Such a move risks the claim's lease,
-// and its CLAIM holds up the session that it joins. Quick renewals say nothing about the disks, so gather asks a node.
+// gather brings some claims back to the shared sessions, unless the nodes are slow. Such a move risks the claim's
+// lease, and its CLAIM holds up the session that it joins. Quick renewals say nothing about the disks, so gather first
+// asks a node how long a sync takes.
 func (p *sessionPool) gather(ctx context.Context, claims []*Claim) {
 	emptying := p.shrink()
 	claims = slices.DeleteFunc(slices.Clone(claims), func(c *Claim) bool { return !c.candidate.route.mayRejoin(c, emptying) })

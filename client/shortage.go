@@ -32,10 +32,10 @@ func (s *shortage) lasts() bool { return s.since.Load() != 0 }
 // minGain is the least space that a checkpoint must free to be taken because of a shortage.
 const minGain = 4 << 10
 
-// worthAfter returns how long a shortage must last to justify a checkpoint that frees gain bytes: 3 s for 1 MiB,
-// and a minute for minGain. The delay exists because a checkpoint may upload gigabytes, and it may be another
-// program that has filled the disk. As a result, the longest logs of a service are checkpointed first, on
-// whichever instance they are, and the others only if that was not enough.
+// worthAfter returns how long a shortage must last to justify a checkpoint that frees gain bytes: 3 s for 1 MiB, and a
+// minute for minGain. The delay exists because a checkpoint may upload gigabytes, and it may be another program that
+// has filled the disk. The delay shrinks as the gain grows. So the longest logs of a service are checkpointed first,
+// whichever instance leads them, and the others only if that was not enough.
 func worthAfter(gain int64) time.Duration {
 	const atOnce = 16 << 20
 	if gain < minGain {

@@ -38,9 +38,9 @@ const (
 	maxSidingBatch = 256
 )
 
-// passTransfer keeps the claim alive during a large transfer on the given connection, by renewing on a siding until
-// stop is called. It does nothing for a small transfer. Each renewal also shows that the node reaches a majority, so
-// the watchdog of busy keeps waiting.
+// passTransfer keeps the claim alive during a large transfer on the connection busy, by renewing on a siding until stop
+// is called. It does nothing for a small transfer. Each renewal also shows that the node reaches a majority, so the
+// watchdog of busy keeps waiting.
 func (c *Claim) passTransfer(busy *conn, bytes int64) (stop func()) {
 	if bytes <= sharedGroupCost {
 		return func() {}

@@ -11,8 +11,8 @@ import (
 // but none could start again. So the leader checks the log whenever its first entry changes, and replaces a
 // snapshot that is gone.
 
-// guardSnapshot runs until ctx ends. After a failure it tries again at growing intervals: the parts of each attempt
-// take space, and a full disk is the usual reason for a TRIM.
+// guardSnapshot runs until ctx ends. After a failure it tries again at growing intervals, because each attempt leaves
+// parts of a snapshot in the log. Space is probably short then, since a full disk is the usual reason for a TRIM.
 func (g *reign) guardSnapshot(ctx context.Context) {
 	r := g.replica
 	pause := time.Second
@@ -68,7 +68,7 @@ func (g *reign) ensureSnapshot(ctx context.Context, first int64) error {
 	if m.lastSeen().covers(first) {
 		return nil
 	}
-	// A state that has survived a restart has not seen the last snapshot.
+	// A State that has kept its data across a restart may not have read the last snapshot, so search the log for one.
 	if stored, err := r.lastMark(ctx); err != nil || stored.covers(first) {
 		return err
 	}

@@ -17,8 +17,9 @@ const (
 	handOverGap = 4 * lookEvery
 )
 
-// schedule decides when a leader takes a snapshot or a checkpoint. That is after Options.SnapshotBytes of commands. A
-// checkpoint, which takes next to no space in the log, comes earlier if
+// schedule decides when a leader takes a snapshot or a checkpoint, during its reign, which is one period as the leader.
+// Normally that happens after Options.SnapshotBytes of commands. A checkpoint, which takes next to no space in the log,
+// comes earlier if
 //
 //   - the log is full,
 //   - the last two checkpoints lie so far apart that the log is still long, or
@@ -60,9 +61,9 @@ func (s *schedule) noteFull(lasted time.Duration, commands int64) {
 // noteFullNearby records that another stream of the service has run out of space. This log may be the one that
 // takes the space, even though it has no new commands that could be refused.
 //
-// The log is not trimmed before it has a new checkpoint, and only the append of that checkpoint's mark shows
-// whether this log is full too. So the commands before the last checkpoint also count as space to be freed, once
-// in each shortage.
+// The log is trimmed only after a new checkpoint. And this leader learns whether its own log is full only when it
+// appends that checkpoint's mark, the entry that completes it. So the commands before the last checkpoint also count as
+// space that a new checkpoint would free, but only once in each shortage.
 func (s *schedule) noteFullNearby(lasted time.Duration) {
 	r, m := s.replica, s.replica.machine
 	commands, last := m.logged.bytes(), m.lastSeen()
@@ -139,8 +140,8 @@ func (s *schedule) replace(ctx context.Context) error {
 	return nil
 }
 
-// setback delays the next attempt after a failure. A checkpoint waits for a time. A snapshot waits for commands, because
-// the parts of each attempt stay in the log.
+// setback delays the next attempt after a failure. A checkpoint is retried after a pause. A snapshot is retried only
+// after more commands, because the parts of each failed attempt stay in the log.
 type setback struct {
 	pause  time.Duration
 	logged int64 // how many bytes of commands must follow the mark in the field since
@@ -154,7 +155,7 @@ func (s *schedule) nextSetback(last setback, err error) setback {
 	}
 	if m.state.Checkpoint != nil {
 		longest := maxCheckpointPause
-		if s.urgent.Load() && !hasCode(err, codeDiskFull) { // once the store is back, long logs should again go first
+		if s.urgent.Load() && !hasCode(err, codeDiskFull) { // once checkpoints work again, the longest logs should go first
 			longest = min(max(worthAfter(m.logged.bytes()), maxPauseWhenFull), longest)
 		}
 		return setback{pause: min(max(2*last.pause, time.Second), longest)}

@@ -82,7 +82,7 @@ func (s *solo) follow() (*Claim, error) {
 }
 
 // campaign waits in line while the state keeps up with the log. Without a leader the log does not grow, so even a slow
-// state gets its turn in the end.
+// State catches up in the end, and campaigns.
 func (s *solo) campaign(ctx context.Context) (*Claim, error) {
 	sleep(ctx, time.Duration(s.notBefore.Load())-now())
 	for ctx.Err() == nil {

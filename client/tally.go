@@ -7,9 +7,9 @@ import (
 
 // tally counts the bytes of the commands that no snapshot or checkpoint covers yet.
 //
-// Commands go on during a checkpoint, and only its mark tells which of them it covers. So the tally groups the
-// commands into runs, each at most a sixteenth of the total when the run was filled. That needs few runs, and
-// overestimates by at most one run.
+// Commands go on during a checkpoint. Which of them it covers is known only later, from its mark, the entry that
+// completes it. So the tally has to remember where in the log its bytes are. It groups the commands into runs, each at
+// most a sixteenth of the total when the run was filled. That needs few runs, and overestimates by at most one run.
 //
 // The machine's lock guards it, except for the method bytes.
 type tally struct {

@@ -17,13 +17,15 @@ const (
 	inheritAfter = 5 * time.Second
 	// retryTrimAfter is the pause after a trim has failed.
 	retryTrimAfter = 30 * time.Second
-	// retryHeldAfter is the pause after a trim has stopped at a hold.
+	// retryHeldAfter is the pause after a trim has stopped at entries that a consumer holds, which means that it
+	// protects them from trims.
 	retryHeldAfter = 5 * time.Second
 	// defaultCatchUp is the default of Options.CatchUpBytes, in units of Options.SnapshotBytes.
 	defaultCatchUp = 16
 )
 
-// trimmer decides how far a leader trims its log. It always trims up to a snapshot or a checkpoint.
+// trimmer decides how far a leader trims its log. It always trims up to a snapshot or a checkpoint. Each of those is
+// described by its mark, the log entry that completes it.
 //
 // Its goal is usually the second newest snapshot or checkpoint. That way a follower that lags a little does not
 // have to reload its state, and a damaged checkpoint has a substitute.
@@ -294,10 +296,10 @@ func (t *trimmer) needsBefore(entry int64) []int64 {
 
 // release calls State.Release to tell the program which checkpoints the log no longer needs.
 //
-// The call may take effect only under a later leader, so its position must be one that no later checkpoint can
-// precede. The position of a command is safe. The position of an anchor is not: the instances that restored its
-// snapshot are at the anchor, while the others are still at the command before it. So release does nothing for an
-// anchor.
+// The call may take effect only under a later leader, so its position must be one that no later checkpoint can precede.
+// The position of a command is safe. The position of an anchor, an entry that changes no state, is not safe. The
+// instances that have restored the anchor's snapshot are at the anchor, while the others are still at the command
+// before it, and could take a checkpoint there. So release does nothing for an anchor.
 func (t *trimmer) release(ctx context.Context, oldest mark) error {
 	m := t.replica.machine
 	before := oldest.statePosition(m.fingerprint)

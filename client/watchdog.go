@@ -20,8 +20,8 @@ import (
 // the node may be cut off from its peers. The connection of a claim is given up only for a better connection
 // (scout.go).
 //
-// Both timeouts grow while the cluster is slow. A wait that was given up counts as a slow answer. So the next
-// attempt waits twice as long, and a statement that is merely slow succeeds in the end.
+// Both timeouts grow while the cluster is slow. A wait that was given up counts as a slow answer. So the next attempt
+// waits twice as long, and a statement that is merely slow succeeds in the end.
 //
 // Any data that the node sends on another connection of the client makes a probe unnecessary. So a hundred waiting
 // claims cost no more probes than one.
@@ -175,8 +175,9 @@ func (s *silence) judge(waited time.Duration) {
 	}
 }
 
-// quietBeforeProbe returns how long a silence lasts before a probe starts. On slow nodes a claim allows the probe
-// more time, but it cannot also start the probe much later, because a move needs most of the lease there.
+// quietBeforeProbe returns how long a silence lasts before a probe starts. While the nodes are slow, probeAfter grows.
+// But a claim's connection must not start its probe much later, because moving the claim between slow nodes takes most
+// of the lease.
 func (c *conn) quietBeforeProbe(probeAfter time.Duration) time.Duration {
 	if c.scout != nil {
 		probeAfter = min(probeAfter, max(c.scout.lease/20, claimProbeAfter))
@@ -184,7 +185,7 @@ func (c *conn) quietBeforeProbe(probeAfter time.Duration) time.Duration {
 	return probeAfter + time.Duration(c.probeDelay.Load())
 }
 
-// leave gives up the connection as soon as its scout agrees.
+// leave gives up the connection. If a lease depends on the connection, its scout first has to find a better one.
 func (s *silence) leave(why error, since time.Duration) {
 	c, scout := s.conn, s.conn.scout
 	if scout == nil {

@@ -9,8 +9,8 @@ import (
 // on a slow network or disk a fixed limit could delay it beyond a short lease. As in TCP, the limit doubles in
 // each round of prompt answers, and halves in each round of late ones.
 //
-// All partitions of an instance share one window, because they share its sessions and its network. Links that have
-// to wait are served in the order in which they asked.
+// All partitions of an instance share one window, because they share its sessions and its network. A link is one
+// claim's pipeline of requests. Links that have to wait are served in the order in which they asked.
 type window struct {
 	most int64 // the greatest limit
 

@@ -38,7 +38,8 @@ type Mark struct {
 //
 //	| 2 × length of data + 1 if it ends a group | term − previous | time − previous | data |
 //
-// as a uvarint and two varints. The previous term and time begin as 0. Checksums and chains are computed again.
+// as a uvarint and two varints. The previous term and time begin as 0. Checksums and chains are not stored: the reader
+// computes them.
 type Frame struct {
 	Range
 	Raw  int64  // its length before compression

@@ -12,8 +12,8 @@ import (
 )
 
 // A page lists consecutive objects of a stream, so that readers need not list them in the store. Its content is their
-// names, one on each line, and their checksum. Its own Name is that of one large object without frames, so pages link
-// to each other and to later objects as objects do:
+// names, one on each line, and their checksum. A page's Name describes all those objects as if they were one object
+// with 0 frames. So pages link to each other and to later objects as objects do:
 //
 //	catalog ──Head──▶ object ──Prev──▶ object ──Prev──▶ page ──Prev──▶ page
 
@@ -87,8 +87,8 @@ func (n Name) Follows(previous Name) bool {
 	return n.First == previous.Last+1 && n.Prev == previous.Sum && n.Base == previous.Chain
 }
 
-// PageTree holds the listed pages from which links lead back to the first entry of a stream. The tree branches
-// where the stream's history has forked.
+// PageTree holds the listed pages from which links lead back to the first entry of a stream. The tree branches where
+// two copies of the cluster have continued the stream differently.
 type PageTree struct {
 	Pages  []Name // sorted by their last entries, the highest first
 	parent map[Name]Name

@@ -5,8 +5,8 @@ import "github.com/walle-log/walle/replication"
 // EndsLike reports whether two objects end with the same entry. They then agree in all entries that both have.
 func (n Name) EndsLike(other Name) bool { return n.Last == other.Last && n.Chain == other.Chain }
 
-// Remainder returns an object without its entries below the entry first, which must be in the object. The result ends
-// with the same chain, so Link takes it in place of the original once the original is deleted.
+// Remainder returns a copy of object n that begins with the entry first, which must be in n. The result ends with the
+// same chain, so Link takes it in place of the original once the original is deleted.
 func Remainder(n Name, data []byte, first replication.EntryID, frameBytes int) (Name, []byte, error) {
 	x, err := ReadIndex(n, n.Index().Of(data))
 	if err != nil {

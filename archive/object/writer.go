@@ -103,7 +103,7 @@ func (f *openFrame) add(e *replication.Entry) {
 
 func (w *Writer) endFrame() {
 	raw, offset := w.frame.data, len(w.data)
-	if need := offset + 2*len(raw); offset >= FrameBytes && need > cap(w.data) { // append would copy each byte five times
+	if need := offset + 2*len(raw); offset >= FrameBytes && need > cap(w.data) { // growing by append would copy each byte five times
 		w.data = append(make([]byte, 0, max(usualBytes, 2*need)), w.data...)
 	}
 	w.compress(raw)

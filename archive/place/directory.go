@@ -174,8 +174,8 @@ func unlessGone(err error) error {
 	return err
 }
 
-// Remove is durable, so that a crash cannot bring back a file while the files that were removed after it stay gone. It
-// also removes the file's folder if that is empty now.
+// Remove is durable, so removals take effect in order even across a crash. It also removes the file's folder if that is
+// empty now.
 func (d Directory) Remove(_ context.Context, name string) error {
 	folder := d.path(path.Dir(name))
 	err := os.Remove(d.path(name))

@@ -52,8 +52,8 @@ func (h holder) unchanged() condition {
 }
 
 // lease is the lock of a bucket. It relies on the clocks of the machines that write backups. If the store has no
-// conditional writes, two runs that start at the same moment can both get it. The one that wrote first notices at its
-// next renewal.
+// conditional writes, two runs that start at the same moment can both get the lock. The run that wrote first notices
+// the loss at its next renewal.
 type lease struct {
 	bucket    *bucket
 	host, run string
@@ -137,10 +137,12 @@ func (l *lease) read(ctx context.Context) (h holder, exists bool, err error) {
 	return holderIn(&d), true, err
 }
 
-// replace makes one attempt to write the lock, on the condition that it is still as the function check has found it.
+// replace makes one attempt to write the lock file. It first calls check, which reads the file and returns the
+// condition under which the write may succeed.
 //
 // Stores without conditional writes refuse them with all kinds of errors, and those errors have other causes too. So no
-// error is taken as proof: the condition is dropped only after repeated refusals, and check precedes every write.
+// single error proves that the store lacks the feature. replace writes unconditionally only after two refusals, and
+// calls check before every write.
 func (l *lease) replace(ctx context.Context, lasts time.Duration, check func(context.Context) (condition, error)) error {
 	const enoughRefusals = 2
 	for refusals := 0; ; refusals++ {

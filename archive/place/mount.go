@@ -42,8 +42,8 @@ func (m *Mount) Check(ctx context.Context, test func() error) error {
 	return err
 }
 
-// detached runs a call, and waits for it as long as it makes progress. A call that moves many bytes may stand still for
-// longer, because some file systems transfer the whole file at its first read, or when it is synced.
+// detached runs a call, and waits for it as long as it makes progress. The more bytes the call transfers, the longer it
+// may go without progress, because some file systems transfer the whole file at its first read, or when it is synced.
 func detached[T any](ctx context.Context, m *Mount, bytes int64, call func(context.Context) (T, error)) (none T, _ error) {
 	if ctx.Err() != nil {
 		return none, ctx.Err()

@@ -102,7 +102,8 @@ func (r nameRange) sizes(files []File) map[string]int64 {
 	return sizes
 }
 
-// ListBetween also removes the unfinished files of nodes that were killed: an archive has many writers, and no Lock.
+// ListBetween also removes the old temporary files that killed nodes have left. Lock does that for a backup, but an
+// archive has many writers, which never call Lock.
 func (d Directory) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
 	names := nameRange{folder, after, before, enough}
 	files, err := d.list(ctx, folder, names, d.removeAbandoned)

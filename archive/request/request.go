@@ -1,7 +1,7 @@
 // Package request counts the requests to an object store, which are what its owner pays for.
 //
-// Only a store knows how many requests an operation takes: a listing has pages, and a failed request is repeated.
-// So the store calls Count, and the context connects it to whoever wants to know.
+// Only a store knows how many requests an operation takes: a listing has pages, and a failed request is repeated. So
+// the store calls Count, which reports the request to the counter in the context.
 //
 // To test it: go test ./archive/...
 package request
@@ -20,7 +20,7 @@ const (
 
 type counterKey struct{}
 
-// WithCounter returns a context whose requests call count. That must not block.
+// WithCounter returns a context whose requests are reported to count, which must not block.
 func WithCounter(ctx context.Context, count func(Kind)) context.Context {
 	return context.WithValue(ctx, counterKey{}, count)
 }

@@ -8,8 +8,9 @@
 //	0 ─────── A ───┬─────────── B ──────▶   the original, after two starts
 //	               └── C ───▶               a clone, or the original after a rollback
 //
-// The Line of C is timeline 0, the records of A up to the fork, and C. Its rivals are B and the later records of
-// A.
+// A fork is the point at which a timeline branches off its parent. The Line of C is timeline 0, the records of A up to
+// the fork, and C. Its rivals, the histories that differ from it, are B and the later records of A. A timeline is
+// adopted once it has taken the archive over from its ancestors. A site is where a node runs: see Site.
 //
 //	T1  A timeline is in the catalog, and then in the archive, before anything is written to it.
 //	T2  Only an adopted timeline without a rival deletes objects, or the records of its ancestors.

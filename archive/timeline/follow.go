@@ -61,9 +61,8 @@ func (s search) below(id ID) (ends []ID, adopted bool) {
 	return ends, adopted || s.Was(Adopted, id)
 }
 
-// Missed returns the timelines that a recovered catalog has missed. The parameter from is the catalog's timeline, and
-// the parameter to is a later timeline. The result ok is false if the later timeline does not descend from the
-// catalog's timeline.
+// Missed returns the timelines that a recovered catalog has missed between from, its own timeline, and to. ok is false
+// if to does not descend from the catalog's timeline.
 func (t Tree) Missed(from, to ID) (missed state.Missed, ok bool) {
 	line := t.Line(to)
 	missed = state.Missed{Line: line.Timelines[line.Rank(from):], Reach: t.reach[to]}
@@ -74,14 +73,14 @@ func (t Tree) Missed(from, to ID) (missed state.Missed, ok bool) {
 	return missed, t.Has(to) && line.Has(from)
 }
 
-// MayBeClone reports whether any timeline on the way from the timeline from to its descendant, the timeline to, has
-// written records that no adoption confirms.
+// MayBeClone reports whether any timeline after LastConfirmed(from, to), up to and including to, has written records.
+// No adoption confirms those records, so a clone may have written them.
 func (t Tree) MayBeClone(from, to ID) bool {
 	return slices.ContainsFunc(t.Line(to).From(t.LastConfirmed(from, to))[1:], func(later ID) bool { return t.reach[later] > 0 })
 }
 
-// LastConfirmed returns the last timeline that certainly does not belong to a clone. It searches between the
-// parameters from and to, of which the second must descend from the first.
+// LastConfirmed returns the last timeline that certainly does not belong to a clone. It searches the line of to, back
+// to its ancestor from, and returns from if no later timeline was adopted.
 func (t Tree) LastConfirmed(from, to ID) ID {
 	if line := t.Line(to); line.adopted > line.Rank(from) {
 		return line.Timelines[line.adopted-1].ID

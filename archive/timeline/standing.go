@@ -13,7 +13,7 @@ type Standing uint8
 const (
 	Unknown     Standing = iota // the node has not read its registration yet
 	Foreign                     // the cluster only reads
-	Unconfirmed                 // it may be the original or a clone: it adds objects, and deletes none
+	Unconfirmed                 // the cluster may be the original or a clone: it adds objects, and deletes none
 	Owned
 )
 
@@ -76,8 +76,8 @@ func (t Tree) IsForked(own Line) bool {
 // Judge returns the standing of the cluster whose line is given by the parameter own. The parameter sites is the best
 // standing that the registrations of its nodes grant. hadRival says that the cluster has found a rival before.
 //
-// Unless the cluster's timeline is already adopted, a result of Owned is reliable only if all records were added
-// to the tree.
+// A result of Owned is reliable only if all records were added to the tree, or if the cluster's timeline is already
+// adopted.
 func (t Tree) Judge(own Line, sites Standing, hadRival bool) Standing {
 	if t.Was(Adopted, own.Last()) {
 		sites = Owned

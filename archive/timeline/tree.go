@@ -48,7 +48,7 @@ func NewTree() Tree {
 	return Tree{make(map[ID]state.Timeline), make(map[string]bool), make(map[ID]uint64)}
 }
 
-// AddFile adds a file of the folder of timelines.
+// AddFile adds a file from the listing of the archive's timelines folder.
 func (t Tree) AddFile(name string) {
 	t.files[name] = true
 	if fields := strings.Split(name, "."); len(fields) == 4 {

@@ -27,7 +27,7 @@ type Cluster struct {
 	T        testing.TB
 	Ctx      context.Context    // ends when the test has taken too long
 	Catalogs []*catalog.Catalog // nil while the node is down
-	Founders int                // the other nodes join later
+	Founders int                // how many nodes found the cluster; the others join later
 
 	Refused   chan error           // receives the fatal errors of nodes; if nil, such an error fails the test
 	Zones     map[int]string       // the zone of each node, by index
@@ -196,7 +196,7 @@ func (c *Cluster) RecoverOn(i int, lost ...int) {
 	n.Start()
 }
 
-// CrashDuring stops all nodes when a change has reached only the log of n1.
+// CrashDuring simulates a crash of n1 to n4 at a moment when a change has reached only the log of n1.
 func (c *Cluster) CrashDuring(change state.Change) {
 	c.T.Helper()
 	for i := range 4 {

@@ -80,8 +80,8 @@ func (c *Cluster) Append(i int, d state.Desc, texts ...string) {
 }
 
 // Read returns all entries of a stream as node i reads them. d may come from another node's catalog, so Read first
-// waits until node i knows of d's last recovery. A real session needs no such wait, because its own node sets a void
-// replica aside before it shows the recovery.
+// waits until node i knows of d's last recovery. A real session needs no such wait: its own node stops using a replica
+// that a recovery has made void before its catalog shows that recovery.
 func (c *Cluster) Read(i int, d state.Desc) (texts []string) {
 	c.T.Helper()
 	c.Await("the node knows the recovery", func() bool { return c.Nodes[i].Engine.Recovered(d.ID) >= d.Config.Recovered })

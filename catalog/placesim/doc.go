@@ -1,14 +1,14 @@
-// Package placesim simulates placement. It runs the real planner and the real fold of package state on a seeded
-// fleet, through a year in which streams grow, hosts join, nodes are drained or lost, and hosts, zones and regions
-// fail. Only disks and copies are modelled, and there are no messages.
+// Package placesim simulates placement. It runs the real planner and the real state machine of package state on a fleet
+// that is generated from a seed. The fleet goes through a year in which streams grow, hosts join, nodes are drained or
+// lost, and hosts, zones and regions fail. Only disks and copies are modelled, and there are no messages.
 //
 //	go test ./catalog/placesim -v                                            a sample of fleets, with their figures
 //	go test ./catalog/placesim -v -args -seed 7 -nodes 300 -streams 100000   one fleet
 //
 // The checks use nothing of the planner's own accounting:
 //
-//   - No copy reaches the line where a node would pause it, and no disk fills up to its reserve.
-//   - No move leaves the regions of its stream. None costs spread while a node is available that would keep it.
+//   - No copy fills a disk so far that the node would pause it, and no disk fills up to its reserve.
+//   - No move leaves the regions of its stream. No move worsens its spread over regions, zones and hosts needlessly.
 //   - After each week, the moves end. A new planner, as after a restart, finds nothing to do in a fleet at rest.
 //   - At rest, no replica stays on an absent or drained node, and no stream stays badly spread, if a suitable node has
 //     ample room. Pinned replicas are back on their nodes.

@@ -10,7 +10,7 @@ type Actor struct {
 	State *State
 	super bool
 	has   []OID      // the role itself and those whose privileges it inherits; sorted
-	is    []OID      // the roles that it may SET ROLE to; sorted
+	is    []OID      // the roles to which SET ROLE may switch; sorted
 	all   Privileges // privileges on all streams, which come from predefined roles
 	// nearest lists the same roles as has, in PostgreSQL's order: the role itself, then the others by distance.
 	nearest []OID
@@ -64,7 +64,7 @@ func (s *State) reach(r *Role, through Attributes) []OID {
 // Super reports whether the role is a superuser, which may do everything.
 func (a *Actor) Super() bool { return a.super }
 
-// Replicates reports whether the role may use replication slots. Members do not inherit that.
+// Replicates reports whether the role may use replication slots. The role's members do not inherit that right.
 func (a *Actor) Replicates() bool { return a.super || a.Role.Has(Replication) }
 
 // Has reports whether the actor has the privileges of the given role, without SET ROLE.

@@ -1,7 +1,7 @@
 // Package rights implements the roles of a cluster and their privileges, following PostgreSQL: memberships, owners,
 // and the access control lists (ACL) of streams and of schema public.
 //
-// A State is immutable. The catalog's fold keeps the current one: see Snapshot.Rights in package state.
+// A State is immutable. The catalog keeps the current one: see Snapshot.Rights in package state.
 //
 //	privilege.go   SELECT, INSERT …, and the letters that stand for them
 //	acl.go         who owns an object, and who may do what with it

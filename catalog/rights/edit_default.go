@@ -60,8 +60,8 @@ func (d Default) builtIn() ACL {
 	return DefaultACL(d.Kind, d.Role)
 }
 
-// with returns d with another list. If that equals the built-in list, the result removes the Default, which would
-// otherwise prevent a DROP of its role.
+// with returns d with another list. If acl equals the built-in list, the result has a nil ACL, which removes the
+// Default. A Default that stayed would prevent a DROP of its role.
 func (d Default) with(acl ACL) Default {
 	d.ACL = acl
 	if acl.equal(d.builtIn()) {

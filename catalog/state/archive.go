@@ -22,8 +22,8 @@ type Archived struct {
 	// While the archive moves to another location, the objects up to entry Copied also exist at location CopiedTo.
 	Copied   replication.EntryID
 	CopiedTo LocationID
-	// Floor is what Last was at the stream's last recovery. The stream has continued after that entry (A6). Join says
-	// how the survivors' logs were joined to the archive.
+	// Floor is the value that Last had at the stream's last recovery. The stream has continued after that entry (A6).
+	// Join says how the survivors' logs were joined to the archive.
 	Floor api.Mark
 	Join  api.Join
 	Lost  LostRanges
@@ -99,7 +99,7 @@ func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
 			a.First = max(a.First, cmp.Or(lost.First, c.First))
 		}
 		a.Last, a.Head, a.Location, a.Revision = c.Last, c.Head, c.Location, f.revisionAfter(a.Revision)
-		// This makes a separate AdvanceTimeline entry for the record unnecessary.
+		// Allow the record for the new revision to be written, which saves a separate AdvanceTimeline entry.
 		f.now.archive.Timelines.advance(a.Revision)
 	case ArchiveAbandoned:
 		a.Lost, a.Revision = a.Lost.With(c.First, c.Last), f.revisionAfter(a.Revision)

@@ -7,9 +7,9 @@ import "slices"
 // that number.
 type Branches struct {
 	List []Branch // the oldest first
-	// Committed is the last number that was added by two entries. One entry is not enough: a recovery may commit an
-	// entry that only its survivor had, and that the other nodes went on without. The second entry proves that the
-	// first was really committed.
+	// Committed is the last number that two catalog entries have added. One entry is not enough: a recovery may commit
+	// an entry that only the surviving node had, while the other nodes went on without it. The second entry proves that
+	// the first was committed in the normal way.
 	Committed uint64
 }
 
@@ -42,8 +42,8 @@ func (b Branches) MayLeadTo(later []uint64) bool {
 	if at < 0 || slices.Contains(later, b.Committed) {
 		return true
 	}
-	// If the list is full, the number may have been evicted from it. In that case all earlier numbers were evicted
-	// too.
+	// If the later list is full, b.Committed may have been evicted from it. In that case all earlier numbers were
+	// evicted too.
 	return len(later) == branchesKept && !slices.ContainsFunc(own[:at], func(n uint64) bool { return slices.Contains(later, n) })
 }
 

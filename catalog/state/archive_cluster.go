@@ -13,8 +13,8 @@ type Archive struct {
 	// introduced, in the order of their ids.
 	Locations []Location
 	Current   LocationID // 0 if there is none
-	// Newest is the last LocationID that was issued. While Newest is 0 on any node, no node can have evicted an entry
-	// (A4).
+	// Newest is the last LocationID that was issued. As long as Newest is still 0 on some node, no node can have
+	// evicted an entry (A4).
 	Newest LocationID
 	// DeleteAfter is how long objects stay after a trim or a drop; 0 is DeleteAfterDefault.
 	DeleteAfter time.Duration
@@ -198,7 +198,7 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 }
 
 // setRival records a rival, and has the records of the streams written again, since the rival may have replaced them.
-// In timeline 0 the rival's records have the same names as ours, so the rewrite waits until the rival is gone.
+// On timeline 0, both histories use the same names for their records, so the rewrite waits until the rival is cleared.
 func (f *Fold) setRival(at LocationID, rival string) {
 	a := &f.now.archive
 	if rival != "" && !a.Disputed(at) {
@@ -218,7 +218,7 @@ func (f *Fold) contest(at LocationID) {
 	}
 }
 
-// reviseContested causes the records at contested locations to be written again, so that they carry a warning for a
+// reviseContested causes the records at contested locations to be written again, so that their Contested flag warns a
 // later restore. A stream that is being recovered still needs its old revision to judge its record, so it is revised
 // when it resumes.
 func (f *Fold) reviseContested() {

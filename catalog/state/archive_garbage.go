@@ -9,8 +9,8 @@ import (
 // Garbage says which objects of a stream may be deleted from the archive. An object is deleted only if a Garbage
 // covers it (A3).
 //
-// Retention trims every few minutes, so only two trims are remembered. Objects are therefore deleted between one and
-// two periods of Archive.Grace after their trim.
+// Retention trims every few minutes, which is too often to remember each trim. A Garbage holds only two. Objects are
+// therefore deleted between one and two periods of Archive.Grace after their trim.
 type Garbage struct {
 	Stream       replication.StreamID
 	Next, Latest Cut // the trim whose objects are deleted next, and the most recent trim

@@ -106,9 +106,9 @@ func (l LostRanges) Count(first, last replication.EntryID) (n int64) {
 	return n
 }
 
-// Reach returns the entry at which a read of first..last should stop. The read stops before an abandoned range, so
-// that the reader still gets the entries that precede the range. If the range begins with an abandoned entry, the read
-// has to fail, and Reach returns the end of the range.
+// Reach returns the entry at which a read of first..last should stop. The read stops before an abandoned range, so that
+// the reader still gets the entries that precede the range. If the entry first is itself abandoned, the read has to
+// fail, and Reach returns last.
 func (l LostRanges) Reach(first, last replication.EntryID) replication.EntryID {
 	if r, ok := l.Among(first, last); ok && r.First > first {
 		return r.First - 1

@@ -44,14 +44,14 @@ func (d Desc) completedBy(r *Recorded) Desc {
 	if r.Recovered > d.Config.Recovered {
 		d.Config.Recovered, d.Rewinds = r.Recovered, r.Rewinds
 	}
-	if d.Schema == nil || r.Schema.Extends(d.Schema) { // a stream that was found again may have had columns
+	if d.Schema == nil || r.Schema.Extends(d.Schema) { // the catalog may not know the columns of a stream that it had lost
 		d.Schema, d.Shared, d.FormerColumns = r.Schema, r.Shared, r.FormerColumns
 	}
 	return d
 }
 
-// contradicts reports whether the archive ends with an entry from after a recovery that a copy has missed. That recovery
-// has issued the ids of the copy's last entries again.
+// contradicts reports whether copy c has missed a recovery, and the archive ends with an entry from after that
+// recovery. The ids of the copy's last entries were then given to other entries.
 func (r *Recorded) contradicts(c api.Copy) bool {
 	missed := r.Recovered // the first recovery that the copy has missed
 	for _, rewind := range r.Rewinds {
@@ -62,7 +62,8 @@ func (r *Recorded) contradicts(c api.Copy) bool {
 	return c.Config.Recovered < missed && firstNumber(r.Last.Term) > missed
 }
 
-// beside returns a clone of the Remains, in which each copy that contradicts the archive's record is marked as void.
+// beside returns a clone of the Remains, in which each copy that contradicts the archive's record is marked as void, so
+// that it does not count.
 func (found Remains) beside(r *Recorded) Remains {
 	judged := make(Remains)
 	for _, n := range found.nodes() {
@@ -110,7 +111,7 @@ func (l logs) unproven(d Desc, r *Recorded) (last replication.EntryID) {
 
 // resumeArchive updates a stream's Archived when the stream resumes after a recovery. The archive counts as one more
 // survivor (A6). An earlier trim may have gone beyond the entries that have survived. The ids of the lost entries are
-// issued again, so that trim must not apply to them.
+// issued again, so that trim must not apply to the new entries with those ids.
 func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 	if d.Archived == nil {
 		return

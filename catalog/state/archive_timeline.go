@@ -23,21 +23,22 @@ type Timelines struct {
 	Line  []Timeline // the most recent timelines, oldest first
 	Phase TimelinePhase
 	// Reach is the highest revision for which records may be written. Only a node that may write to the current
-	// timeline raises it. So in a clone of the cluster, Reach never changes, and marks the point of the fork.
+	// timeline raises it. A clone of the cluster may not write to the original's timeline, so its Reach stays at the
+	// revision at which it was cloned. That revision becomes the Fork of the clone's first timeline.
 	Reach uint64
 	// Missed is set during a recovery of the catalog. Its timelines are appended to Line when the next timeline is
 	// proposed.
 	Missed Missed
-	// Contradicted says that a survivor's entries differ from those of the history in Missed. The cluster then forks
-	// where its catalog ended.
+	// Contradicted says that a survivor's entries differ from those of the history in Missed. Missed is then ignored,
+	// and the next timeline branches off where the recovered catalog ended.
 	Contradicted bool
 }
 
 // TimelinePhase is the state of the last timeline. The numbers are part of the format.
 //
-// Starting a timeline takes two entries: one proposes it, and one begins it. A recovery may commit an entry that only
-// its survivor had, and that the other nodes went on without. The second entry proves that the first was really
-// committed.
+// Starting a timeline takes two entries: one proposes it, and one begins it. One entry is not enough: a recovery may
+// commit an entry that only the surviving node had, while the other nodes went on without it. The second entry proves
+// that the first was committed in the normal way.
 type TimelinePhase uint8
 
 const (

@@ -8,9 +8,9 @@ import (
 )
 
 // Backfill is the last phase of a change of members, or of a recovery. In this phase, the new members fetch the older
-// entries that they lack. They form majorities without the old members as soon as one of them has a full copy,
-// because a configuration with a dead old member tolerates no further failure. But the other copies are needed until
-// every member holds every entry, and the members have verified them (scrub.Verifier.MembersVerified).
+// entries that they lack. The old members stop voting as soon as one new member has a full copy, because a
+// configuration that includes a dead old member tolerates no further failure. But the old copies are still needed until
+// every member holds every entry, and has verified them (scrub.Verifier.MembersVerified).
 //
 // The catalog only records where to look for entries, and what operators may rely on. A closed Backfill does not make
 // a node delete its copy: the node first asks the members itself (engine.DeleteCopied).

@@ -6,15 +6,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A number is reserved before its row is made. So if a counter is read after an entry was committed, the counter is
-// at least as high as the number in that entry. The counter is then called sure up to that entry.
+// A table's counter hands out the numbers of its generated column, and a number is reserved before its row is made. So
+// if a counter is read after an entry was committed, the counter is at least as high as the number in that entry. The
+// counter is then called sure up to that entry.
 //
 //	entries   1 ………………………… Sure │ …………………… end
-//	          the counter is trusted │ the first draw after a disaster reads these, and continues above every number
+//	          the counter is trusted │ these are searched for higher numbers after a recovery or restore
 //
 // A backup reads the counter after it has read all entries, so the counter is sure for the whole backup. The catalog
-// learns of entries when they are archived, so its counter is sure for those. The search after a disaster therefore
-// never has to read the archive.
+// learns of entries when they are archived, so its counter is sure for those. The search therefore never has to read
+// the archive.
 
 // SavedCounter is the state of a counter as backups and the archive store it. The names of its fields are part of
 // their formats. Before Version12, only Counted is set.
@@ -38,9 +39,9 @@ func (s *Snapshot) SaveCounter(d *Desc, committed replication.EntryID) SavedCoun
 	return SavedCounter{Counted: n.Last, CounterSure: n.Sure, CounterSpent: n.Spent}
 }
 
-// recoverCounter ends the block of a table that resumes as d after a recovery. The next block will begin above the
-// counters in the catalog and in the archive's record, and above the numbers in the entries that neither counter
-// covers.
+// recoverCounter updates the counter of a table that resumes as d after a recovery. It ends the block of numbers that
+// the sequencer had reserved. The next block will begin above the counter in the catalog, above the counter in the
+// archive's record, and above the numbers in the entries for which neither counter is sure.
 func (f *Fold) recoverCounter(old, d *Desc, c *StreamResumed) {
 	if _, counts := d.Schema.CounterIndex(); !counts {
 		return

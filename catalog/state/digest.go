@@ -22,7 +22,8 @@ func (s *Snapshot) Digest(id replication.StreamID) uint64 {
 	}
 	if s.ClusterVersion() >= Version13 {
 		fmt.Fprintln(h, d.Access)
-		// An independent stream must keep working without the catalog, even after a change of some unrelated role.
+		// Leave the roles' version out for an independent stream. Otherwise a change of some unrelated role would make
+		// its reads wait for the catalog.
 		if d.Independent != On {
 			fmt.Fprintln(h, s.rights.Version)
 		}

@@ -9,22 +9,22 @@
 //	                                     │
 //	                                  Snapshot ──Plan, Place, Resume──▶ the next Change
 //
-// A change is judged when it is applied, not when it is proposed, and in the same way on every node. So two nodes may
-// propose at the same time. The state that results from applying all changes in order is called the fold.
+// A change is validated when it is applied, not when it is proposed, and in the same way on every node. So two nodes
+// may propose at the same time. The state that results from applying all changes in order is called the fold.
 //
 //	desc.go, snapshot.go     a stream, and the whole catalog at one version                   start here
 //	change.go, fold.go       the kinds of changes, and their effects
 //	format*.go, saved.go     the bytes of entries and of a saved fold; codec.go reads and writes them
 //	move.go, members.go      changes of members; pending_move.go and backfill.go are their aftermath
-//	rank.go                  the one choice of nodes, by topology.go, room.go, home.go and load.go
-//	plan.go, repair.go       which replicas to move next, also for pins.go and follows.go; forecast.go looks ahead
+//	rank.go                  chooses nodes for all callers, using topology.go, room.go, home.go and load.go
+//	plan.go, repair.go       which replicas to move next, with pins.go and follows.go; forecast.go predicts the moves
 //	independent.go           streams that work without the catalog; pending_change.go has how they are changed
 //	ids.go, derived.go       the ids and OIDs of streams, and the names of counters
 //	relation_names.go        the names that streams, indexes and counters must not share
 //	index.go                 the definitions of indexes
 //	table.go, counter*.go    tables and checks; the numbers that a table's sequencer may hand out
 //	draft.go                 the changes of an open transaction; tables_changed.go has the entry that commits them
-//	prepared.go, trial.go    what a commit has in the catalog before that entry: nameless tables, marks and trial rules
+//	prepared.go, trial.go    what a commit puts into the catalog ahead of that entry, such as tables without a name yet
 //	archive*.go              where the archive is, which entries it has, and which objects may be deleted
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes
 //

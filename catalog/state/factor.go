@@ -45,7 +45,7 @@ func (s *Snapshot) ActiveNodes() (nodes int) {
 }
 
 // lacking returns the next moves for the streams that are not moving, but have fewer replicas than their Factor or a
-// reverted PendingMove. It leaves out the streams that the method evacuate handles.
+// reverted PendingMove. It leaves out the streams with a member that has to leave its node: evacuate handles those.
 func (t *topology) lacking() (moves []Move) {
 	s := t.snapshot
 	lacks := func(d *Desc) bool {

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/internal/row"
 )
 
-// TagSize is the size of the Tag at the start of an added column's field. If the value is not null, a marker byte and
-// the value follow.
+// TagSize is the size of Column.Tag in a row. The field of a column that ADD COLUMN has added begins with that tag.
+// Unless the value is null, a marker byte and the value follow.
 const TagSize = 4
 
 // Value returns the bytes of the value in a field of c, or nil for null. docs/internals/rows.md has the format.

@@ -57,9 +57,9 @@ func sameRegions(a, b []string) bool {
 
 // regionsToFollow returns the regions for a consumer that follows a stream. Normally these are the stream's regions.
 //
-// For a pinned stream they are the regions of the named nodes, unless those regions have too few nodes for the
-// replicas, or include all nodes anyway. No statement has confined the consumer to those regions, so the consumer
-// gets an additional region while too many of their nodes are drained or absent.
+// A pinned stream is one whose members a statement has named. Its consumer gets the regions of those nodes, unless
+// those regions have too few nodes for the replicas, or include all nodes anyway. No statement has confined the
+// consumer to those regions. So further regions are added while too many nodes in them are drained or absent.
 func (t *topology) regionsToFollow(stream *Desc, replicas int) []string {
 	s := t.snapshot
 	if !stream.Pinned || s.cluster < Version9 {

@@ -7,9 +7,10 @@ import (
 )
 
 // With two regions, one of them holds the majority of each stream's replicas. Either choice spreads the replicas
-// equally well. But appends are fast only in the region with the majority, and the stream stops if that region is
-// lost. If load decided, adding an empty second region would move the majorities away from the clients. So each
-// stream has a home region. In the choice of nodes, the home counts for less than spread, and for more than load.
+// equally well. But appends are fast only in the region with the majority, and the stream stops if that region is lost.
+// If load decided, adding an empty second region would move the majorities away from the clients. So each stream has a
+// home region. When nodes are chosen, the spread over regions, zones and hosts counts most, then the home, and then the
+// load.
 
 // HomeSet sets the cluster's home region. The planner then moves the majorities there.
 type HomeSet struct {
@@ -32,9 +33,9 @@ func (s *Snapshot) NewHome(region string) (*HomeSet, error) {
 	return &HomeSet{Region: region}, s.checkRegions([]string{region})
 }
 
-// homeOf returns the region that should hold the majority of d's replicas, or 0 if there is no preference. A new
-// consumer goes to the region of its stream's majority, and a new stream to that of the system stream's, so that the
-// loss of the other region stops neither.
+// homeOf returns the region that should hold the majority of d's replicas, or 0 if there is no preference. Unless the
+// cluster has a home region, a stream's majority stays where it is. A new consumer gets its majority where its stream
+// has it, and a new stream where the system stream has it. The loss of the other region then stops none of them.
 func (t *topology) homeOf(d *Desc) domain {
 	if t.home != 0 && d.within(t.snapshot.home) {
 		return t.home

@@ -19,9 +19,9 @@ func (s *Snapshot) IsIndependent(d Desc) bool {
 	return d.Independent == On
 }
 
-// Witnesses returns the logs whose members can confirm what s says about the given names. For a stream that is its
-// own log. For a consumer it is the consumer's log and that of its stream, because the option Independent belongs to
-// the stream. ok is false if one of the names can be confirmed only by the catalog.
+// Witnesses returns the logs whose members can confirm what s says about the given names. For a stream, it returns the
+// stream itself. For a consumer, it returns the consumer's log and the consumer's stream, because the option
+// Independent belongs to the stream. ok is false if one of the names can be confirmed only by the catalog.
 func (s *Snapshot) Witnesses(names ...Ref) (logs []Desc, ok bool) {
 	for _, name := range names {
 		d, exists := s.Find(name)

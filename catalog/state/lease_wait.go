@@ -31,7 +31,8 @@ func (f *Fold) keepLeases(d *Desc) {
 	d.LeaseWait = d.LeaseWait || d.Config.Recovered > old.Config.Recovered
 }
 
-// LeaseNoted raises the LeaseBound of a stream. It has no effect during a recovery, whose lease wait may have begun.
+// LeaseNoted raises the LeaseBound of a stream. It has no effect during a recovery or the lease wait after it, because
+// nodes may already be timing that wait.
 type LeaseNoted struct {
 	ID    replication.StreamID
 	Lease time.Duration

@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/engine/api"
 )
 
-// Every node keeps the whole catalog in memory, so the lists of names in a Desc have limits. Statements check them, and
-// the fold does not: it must treat an entry as earlier releases do.
+// Every node keeps the whole catalog in memory, so the lists of names in a Desc have limits. Only statements check the
+// limits. The fold must not, because it has to apply each entry exactly as earlier releases do.
 const (
 	// FormerNamesMax limits the number of former names of a consumer's stream, and of a stream's columns.
 	FormerNamesMax = 10_000
@@ -46,7 +46,7 @@ func CheckNames(list []string, of string, most int) error {
 	return err
 }
 
-// MayRename returns an error if a consumer of a stream cannot reserve one more name.
+// MayRename returns an error if a consumer of the stream has no room to remember one more former name of that stream.
 func (s *Snapshot) MayRename(stream Desc) (err error) {
 	for d := range s.ConsumersOf(stream.ID) {
 		if names := d.Consumer.FormerNames; err == nil && !slices.Contains(names, stream.Name) {
@@ -57,7 +57,7 @@ func (s *Snapshot) MayRename(stream Desc) (err error) {
 	return err
 }
 
-// MayRenameColumn returns an error if a stream cannot reserve one more name of a column.
+// MayRenameColumn returns an error if a stream has no room to remember one more former name of a column.
 func MayRenameColumn(stream Desc) error {
 	const hint = "Copy the entries into a new stream."
 	return ListError{"former names of a stream's columns", RenamesMax, hint}.check(len(stream.FormerColumns) + 1)

@@ -188,8 +188,8 @@ func (t *topology) relieved(d *Desc) (members []replication.NodeID, ok bool) {
 		urgent, margin := large && from.isOvergrown(), balanceMargin
 		if !large && from.nearlyFull {
 			urgent = true
-			// A consumer's log may use a disk's reserve, so it still requires the wider margin on its target. Otherwise
-			// the log would seem to fit on another full node.
+			// A consumer's log may use a disk's reserve, so with noMargin it would seem to fit even on another full
+			// node. It therefore keeps balanceMargin.
 			if !d.usesReserve() {
 				margin = noMargin
 			}

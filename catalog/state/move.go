@@ -50,7 +50,8 @@ func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 	}
 	next := d
 	if d.Follows.Regions {
-		// The regions inherited from the stream's pins do not restrict a statement.
+		// A consumer of a pinned stream has inherited the regions of the stream's named nodes. Those regions must not
+		// restrict a statement.
 		if stream, _ := s.StreamByID(d.Consumer.Stream); stream.Pinned {
 			next.Regions = stream.Regions
 		}

@@ -67,7 +67,7 @@ func (d Desc) afterStep(old replication.Configuration, stated bool) Desc {
 	case stated: // a statement made the step, so it is a CANCEL
 		d.Recovery.TargetReplicas, d.Pinned, d.Regions = r.before.replicas, r.before.pinned, r.before.regions
 		d.Follows, d.PendingMove = r.before.follows, PendingMove{}
-	case r.Reverted: // the step belongs to another change, such as a repair
+	case r.Reverted: // the move was already reverted, so the step belongs to another change, such as a repair
 	case slices.Equal(d.Config.Members, old.Members):
 		d.PendingMove = PendingMove{}
 	default:
@@ -76,8 +76,8 @@ func (d Desc) afterStep(old replication.Configuration, stated bool) Desc {
 	return d
 }
 
-// requested returns the members for another try of the PendingMove of d; nil if there are too few nodes. If a named
-// node cannot keep a replica, another node stands in for it, as it would in a move that is under way.
+// requested returns the members for another try of the PendingMove of d; nil if there are too few nodes. If the
+// statement has named a node that cannot keep a replica now, another node takes its place (see pins.go).
 func (t *topology) requested(d *Desc) []replication.NodeID {
 	r := request{Desc: new(*d), replicas: len(d.PendingMove.Members), keep: d.Pinned, margin: noMargin}
 	if d.Pinned {

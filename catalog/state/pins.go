@@ -6,9 +6,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// If the node of a pinned replica is drained, or is absent for a long time, another node takes the replica
-// temporarily. That node is called a stand-in, and is the nearest node that is allowed (rank.distance). Desc.Pins
-// remembers the named nodes meanwhile, so that the replica can return.
+// A replica is pinned if a statement has named its node. If that node is drained, or is absent for a long time, another
+// node takes the replica temporarily. The other node is called a stand-in, and is the nearest node that is allowed
+// (rank.distance). Desc.Pins remembers the named nodes meanwhile, so that the replica can return.
 
 // nextPins returns the Pins of d, whose configuration follows that of old.
 func (f *Fold) nextPins(old, d *Desc) []replication.NodeID {

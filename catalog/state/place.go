@@ -86,7 +86,7 @@ func (s *Snapshot) chosen(d Desc, to Placement, v View) ([]replication.NodeID, e
 	t := s.topology(v)
 	usable := t.usable(&d)
 	if byDefault {
-		if usable == 1 { // a single disk must not acknowledge entries; better to wait for an absent node
+		if usable == 1 { // count absent nodes too: waiting for one is better than a single replica
 			v.Away = nil
 			t = s.topology(v)
 			usable = t.usable(&d)

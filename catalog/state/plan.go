@@ -115,8 +115,8 @@ func (t *topology) redirected(d Desc) (next Desc, ok bool) {
 	return d.with(d.Config.Old, nil), true
 }
 
-// narrowsByChoice reports whether the move of d is optional, and redirecting it to members would leave the stream
-// with a worse spread than before the move.
+// narrowsByChoice reports whether the move of d is optional, and redirecting it to members would separate the replicas
+// less well over regions, zones and hosts than before the move.
 func (t *topology) narrowsByChoice(d *Desc, members []replication.NodeID) bool {
 	old := d.Config.Old
 	forced := d.PendingMove.Members != nil || len(old) != len(members) || t.where(old, (*site).isLeft) != nil

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// NextNeeded returns the next entry that a consumer needs, given the first entry of its stream. The result is below
-// that entry only for a lost reader, which is one whose next entry has been trimmed. Such a reader holds back no
-// trims. In two cases, a consumer needs the remaining entries although it is lost:
+// NextNeeded returns the next entry that a consumer needs. The parameter first is the first entry of its stream. The
+// result is below first only for a lost reader, which is one whose next entry has been trimmed. Such a reader holds
+// back no trims. In two cases, a lost consumer still needs the entries from first on:
 //
 //   - It has workers, because one trimmed job does not make the others worthless.
 //   - There has been a recovery, which can move a position back to entries that were acknowledged and trimmed. The

@@ -9,9 +9,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The method place makes every choice of nodes: for CREATE, ALTER and a restore, for drains, repairs and balancing,
-// and for EXPLAIN. It picks one node at a time, each time the one with the best rank. Hosts lie within zones, and
-// zones within regions, so this greedy method finds the best spread.
+// The method place makes every choice of nodes: for CREATE, ALTER and a restore, for drains, repairs and balancing, and
+// for EXPLAIN. It picks one node at a time, each time the one with the best rank. The main goal is spread: the replicas
+// should share as few regions, zones and hosts as possible. Hosts lie within zones, and zones within regions, so this
+// greedy method finds the best spread.
 
 // request asks for the members of a stream.
 type request struct {
@@ -72,8 +73,9 @@ const (
 // place returns the members that a stream should have, sorted; fewer than requested if there are not enough nodes. If
 // it also returns a shortage, the move to these members has to wait for room.
 //
-// Room ranks above spread, but a lack of room must not cost a stream the spread that it has. Otherwise a full zone
-// would silently turn into majorities in the other zones.
+// A node with room is preferred to a full node that would give a better spread. But a lack of room must not make the
+// stream's current spread worse. Otherwise, when one zone is full, its replicas would silently move, and another zone
+// would get the majority.
 func (t *topology) place(r request) ([]replication.NodeID, Shortage) {
 	best := t.choose(r, false)
 	shortage := t.shortage(r.Desc, best, r.margin)

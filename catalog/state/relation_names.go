@@ -32,8 +32,9 @@ func (s *Snapshot) checkNames(op string, before, after *Desc) error {
 	return nil
 }
 
-// checkNewCounters returns an error if, in a view, the counter of d shares its name with that of another table, and
-// one of the two is new. A rename can cause that, and the fold would then always refuse the draft's entry.
+// checkNewCounters returns an error if the counter of d has the same name as that of another table, and one of the two
+// tables was created in the open transaction. s is that transaction's view of the catalog. A rename can cause such a
+// clash, and the fold would then refuse the transaction's commit.
 func (s *Snapshot) checkNewCounters(d *Desc) error {
 	counter := d.Schema.SequenceName(d.Name)
 	if ids, _ := s.bySequence.Get(counter); len(ids) > 1 && slices.ContainsFunc(ids, IsProvisional) {

@@ -16,7 +16,7 @@ import (
 //  2. That node writes them (package engine/restore). No name leads to the stream, so no session uses it.
 //  3. When they are durable, RestoreDone gives the stream its name. That node is its only old member,
 //     and the mover lets the others copy from it.
-//  4. Until they have taken over, the stream is Restoring, and cannot be claimed. The change may be taken back, and
+//  4. Until they have taken over, the stream is Restoring, and cannot be claimed. The move may still be reverted, and
 //     a writer would then go on with one disk.
 //
 // If anything fails before step 3, RestoreAbandoned makes the node delete what it has. If both RestoreDone and

@@ -16,8 +16,8 @@ import (
 // above the upper bits of its term. Otherwise its next recovery would not raise its terms.
 
 const (
-	// RestoreMargin is the least by which a restore raises the term. It covers the claims of the source since the
-	// backup, and three recoveries of its whole cluster.
+	// RestoreMargin is the least by which a restore raises the term. It covers the claims of the original stream since
+	// the backup, and three recoveries of its whole cluster.
 	RestoreMargin replication.Term = 4 * RecoveryGap << 32
 
 	// RestoreMax is the greatest entry id and term that a restore accepts from a superuser. It leaves room for the

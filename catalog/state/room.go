@@ -13,7 +13,7 @@ import (
 //	2 + balanceMargin   it gets no replicas for balance
 //	2 + growthMargin    it gets only small replicas, and those that a statement sends; it hands large ones to others
 //	2                   no copy begins that would end below this line
-//	1.75                a move that would end below this line is taken back
+//	1.75                a move that would end below this line is reverted
 //	1.5                 the node itself pauses its copies, whatever the planner knows (replication/node/space.go)
 //	1.25                it hands its small replicas to others too
 //	1                   it refuses appends

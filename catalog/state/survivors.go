@@ -15,9 +15,9 @@ type Remains map[replication.NodeID][]api.Copy
 
 func (found Remains) nodes() []replication.NodeID { return slices.Sorted(maps.Keys(found)) }
 
-// Resume decides how a stream continues from the copies that remain. No committed entry in those copies is lost: the
-// new members have the log that includes all others, and the other copies fill its gaps. The archive's record may be
-// nil.
+// Resume decides how a stream continues from the copies that remain. No committed entry in those copies is lost: one
+// new member has a log that includes all committed entries, and the other copies fill the gaps of that log. The
+// archive's record may be nil.
 func (s *Snapshot) Resume(d Desc, found Remains, recorded *Recorded) *StreamResumed {
 	missedRecovery := recorded != nil && recorded.Recovered > d.Config.Recovered
 	if missedRecovery {
@@ -118,10 +118,10 @@ func (found Remains) occupied() (nodes []replication.NodeID) {
 // logs holds the usable copies from which a stream can continue.
 type logs map[replication.NodeID]api.Copy
 
-// usable returns the copies that are neither damaged nor void. The nodes know of the recoveries up to the given
-// configuration number, and have already marked the copies that those recoveries made void. If the newest
-// configuration shows a later recovery, a copy counts only if it has a configuration from after that recovery, or if
-// the newest configuration still names its node as a survivor.
+// usable returns the copies that are neither damaged nor void, which means left behind by an earlier recovery. The
+// nodes know of the recoveries up to the given configuration number, and have already marked the copies that those
+// recoveries made void. If the newest configuration shows a later recovery, a copy counts only if it has a
+// configuration from after that recovery, or if the newest configuration still names its node as a survivor.
 func (found Remains) usable(newest replication.Configuration, known replication.ConfigNumber) logs {
 	usable := make(logs)
 	for _, n := range found.nodes() {
@@ -148,8 +148,8 @@ func (l logs) choose() (members, survivors []replication.NodeID) {
 	nodes := slices.Sorted(maps.Keys(l))
 	furthest := l[slices.MaxFunc(nodes, func(a, b replication.NodeID) int { return cmp.Compare(l[a].Commit, l[b].Commit) })]
 	slices.SortStableFunc(nodes, l.betterFirst)
-	// Without a majority, the log with the highest term may lack an entry that another log knows to be committed.
-	// Such a log becomes void.
+	// The copies are not a majority, so the log with the highest term may lack an entry that another log knows to be
+	// committed. Skip such logs, which makes them void.
 	nodes = nodes[slices.IndexFunc(nodes, func(n replication.NodeID) bool { return includes(l[n], furthest) }):]
 	members = nodes[:1:1]
 	if len(nodes) > 1 {

@@ -10,7 +10,8 @@ import (
 )
 
 // View is what a node knows about the other nodes, in addition to the catalog. It is an input of placement, and is
-// unrelated to the view of a Draft. The zero value says that all nodes are connected, and that no stream has entries.
+// unrelated to a transaction's view of the catalog (draft.go). The zero value says that all nodes are connected, and
+// that no stream has entries.
 type View struct {
 	Away func(replication.NodeID) bool // the node has been absent for so long that its replicas are replaced
 	Down func(replication.NodeID) bool // the node is not connected now, and takes no new replicas

@@ -110,7 +110,7 @@ func (d *Desc) changeWorkers(c *StreamAltered) {
 	}
 }
 
-// Backlog sums up the unfinished entries of a consumer with Workers.
+// Backlog summarizes the unfinished entries of a consumer with Workers.
 type Backlog struct {
 	InFlight, Delayed, Parked int
 	// Oldest is the first entry that is not done, scheduled, parked, or behind a parked one. It may not exist yet.

@@ -7,7 +7,8 @@
 //
 //	go install github.com/walle-log/walle/cmd/walle@latest
 //
-// The tests of WALLE's own repository, and of modules that replace it with a directory, build it from there.
+// In WALLE's own repository, and in a module that replaces WALLE with a directory, the program is built from that
+// source instead of being looked up in PATH.
 //
 // To test it: go test ./client
 package clienttest
@@ -61,7 +62,8 @@ func New(dir string) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{cluster: launch.Cluster{Program: program, Dir: dir}}
-	// A laptop's sleep may look like a jump of the clocks. An older program would refuse the flags, but ignores their variables.
+	// A laptop's sleep may look like a jump of the clocks, so turn --clock-hold off. Use environment variables, because
+	// an older walle refuses unknown flags, but ignores unknown variables.
 	err = c.cluster.Found(3, func(_ int, n *launch.Node) { n.Env = append(n.Env, "WALLE_CLOCK_HOLD=0", "WALLE_FOR_TESTS=true") })
 	for _, n := range c.cluster.Nodes {
 		if err == nil {

@@ -135,8 +135,9 @@ func (a *archived) findEntries(ctx context.Context, j *job, s selection) (err er
 	return j.cut(ctx, s.until)
 }
 
-// checkVersions checks the job's entries for repeated versions, which a trim can make possible. It considers the trims
-// that --from undoes, and any trim since the record was written.
+// checkVersions checks whether a key has the same version twice among the job's entries. That can happen if the key's
+// earlier entries were trimmed (see plan_versions.go). It considers the trims that --from undoes, and any trim since
+// the record was written.
 func (a *archived) checkVersions(ctx context.Context, j *job, from replication.EntryID) error {
 	j.Trimmed = a.Record.First - 1
 	if j.Last.ID > a.Record.Last.ID {
@@ -162,7 +163,8 @@ func (a *archived) doubts(j *job, until target) string {
 			"If those were clones, it has their appends and trims")
 	}
 	ends := func(n object.Name) bool { return n.Last == a.Confirmed.Last.ID && n.Chain == a.Confirmed.Last.Chain }
-	// If no object ends at the last confirmed entry, the two histories diverge before that entry.
+	// Advise that range only if an object ends at the last confirmed entry. Otherwise the two histories diverge before
+	// that entry.
 	if x := a.Confirmed; !x.Empty() && slices.ContainsFunc(a.objects, ends) {
 		list = append(list, fmt.Sprintf("--from %d --until %d restores what was archived before", x.First, x.Last.ID))
 	}

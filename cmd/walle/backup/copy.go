@@ -14,7 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// copier copies the entries of one stream that the stream's folder lacks. It sets the stream's Term, Base and Last.
+// copier copies those entries of one stream that the stream's folder in the backup lacks. It sets the stream's Term,
+// Base and Last.
 type copier struct {
 	stream
 	run    *run
@@ -133,7 +134,8 @@ func (c *copier) confirm(ctx context.Context, at position) (position, bool, erro
 		ok, err := c.confirmLost(ctx, at, lost)
 		return at, ok, err
 	}
-	// If the entry is trimmed, the cluster reads the first kept entry instead, which may be abandoned.
+	// Check first whether the entry is trimmed. A read of a trimmed entry returns the first kept entry instead, and
+	// fails if that entry is abandoned.
 	if c.Abandoned != nil {
 		if _, err := c.peek(ctx, streamEnd); err != nil || at.ID <= c.Base.ID {
 			return at, false, err

@@ -6,16 +6,16 @@
 //
 //	backup.json                                          the format
 //	reported                                             the last run that the cluster knows of (report.go)
-//	recovered                                            until when prunes hold back after a recovery (grace.go)
-//	options                                              those of the cluster (cluster_options.go)
+//	recovered                                            the period after a recovery in which prunes keep more (grace.go)
+//	options                                              the cluster's options (cluster_options.go)
 //	records/NUMBER-TIME.json.zst                         one run: the catalog, and each stream's first and last entry
 //	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-SIZE.zst  the entries FIRST to LAST of a stream
-//	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-TIME.lost stands in for abandoned ones (lost.go)
+//	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-TIME.lost stands in for abandoned entries (lost.go)
 //
-// Records and entries never change, and a run writes its record after its entries.
-// A record names no files. Their names have the chain checksums
-// at both ends, so a listing is enough to follow them back from a record's last entry, and to notice a file that is
-// missing or cut off. docs/internals/backup-format.md has the details and the reasons.
+// Records and entries never change, and a run writes its record after its entries. A record names no files. The name of
+// each file of entries has the stream's running checksum, the chain, at both ends of the file. So a listing is enough
+// to follow the files back from a record's last entry, and to notice a file that is missing or cut off.
+// docs/internals/backup-format.md has the details and the reasons.
 //
 // Start with record.go and folder.go. A run is backup.go, rollback.go, reread.go, cutoff.go, copy.go and counters.go;
 // its prune is expire.go, prune.go and shorten.go; a restore is plan.go and restore.go. Code that reads many files

@@ -7,8 +7,8 @@ import (
 )
 
 // expired returns how many of the oldest records are not needed to restore any time within r.keep before now. The last
-// record before that period is still needed. A record counts as old only if the node's clock and this machine's clock
-// agree.
+// record before that period is still needed. A record counts as old only if it is old both by the node's clock and by
+// this machine's clock.
 //
 // A record that both clocks place in the future has a wrong date. It expires when a later record becomes the oldest
 // one needed.
@@ -33,7 +33,8 @@ func (r *run) expired(now *record) int {
 			if recent < 0 && (i == n || !isAhead(i)) {
 				recent = i
 			}
-		// This record's clock was behind, so it cannot replace an earlier record.
+		// This record is dated before record n although it follows it, so its clock was behind. It must not make record
+		// n expire.
 		case records[i].began.Before(records[n].began) && isOld(n):
 		case recent < 0:
 			n = i

@@ -78,8 +78,8 @@ func stored(files []*file) (list []place.File) {
 	return list
 }
 
-// entries yields the entries of the file, or of its remainder if a prune has just replaced the file. If the file is
-// damaged, the error is errDamaged, and is also stored in f.damage.
+// entries yields the entries of the file. If a prune has just replaced the file by a shorter one (see shorten.go), it
+// yields the entries of that one. If the file is damaged, the error is errDamaged, and is also stored in f.damage.
 func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replication.Entry, error] {
 	if f.object != nil {
 		return f.objectEntries(ctx)

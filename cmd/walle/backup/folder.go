@@ -50,8 +50,8 @@ func (all *folders) of(key streamKey) *folder {
 type folder struct {
 	place place.Place
 	ahead *ahead.Place // the prefetcher underneath place; all folders of a source share it
-	// files are ordered by their last entries. Among files with the same last entry, the shortest comes first. It may
-	// be the repair of a damaged file whose other entries the cluster had already trimmed.
+	// files are ordered by their last entries. Among files with the same last entry, the shortest comes first. That
+	// file may have been written to repair a damaged one, whose earlier entries the cluster had already trimmed.
 	files []*file
 }
 

@@ -92,8 +92,9 @@ func (g *grace) save(ctx context.Context, p place.Place) error {
 // isRecoveredBetween reports whether the new record shows a recovery, of the catalog or of a stream, that the previous
 // record does not show.
 func isRecoveredBetween(previous, now *record) bool {
-	// A recovery of the catalog skips many ids. A large number of ordinary changes also advances the ids, but gives
-	// the streams no new recovery point.
+	// A recovery of the catalog skips many ids, but so does a large number of ordinary changes. A recovery also gives
+	// the streams new recovery points. So the skipped ids decide only if no stream of the previous record was read
+	// completely.
 	skipped := now.Settled > previous.Settled+state.RecoveryGap/2
 	saved := previous.byKey()
 	for _, s := range now.Streams {

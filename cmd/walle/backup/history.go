@@ -216,9 +216,9 @@ func (h *history) write(ctx context.Context, n recordName, r *record) error {
 // checkAlone returns an error if another run has added a record since h was opened, or if the store does not list the
 // newest record.
 //
-// This check replaces a lock, since locks in object stores are unreliable. Each run writes its record before it looks
-// for other records. So of two overlapping runs, at most one sees no other record, and only that run reports success
-// and prunes.
+// Correctness depends on this check and not on the place's lock, since locks in object stores are unreliable. Each run
+// writes its record before it looks for other records. So of two overlapping runs, at most one sees no other record,
+// and only that run reports success and prunes.
 func (h *history) checkAlone(ctx context.Context) error {
 	now, err := listRecords(ctx, h.place)
 	if err != nil {

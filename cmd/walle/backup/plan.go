@@ -359,9 +359,10 @@ func (j *job) cut(ctx context.Context, until target) error {
 	return err
 }
 
-// findTerms sets job.above. Clients fence by a stream's name, so they may have seen the terms of every stream that has
-// had that name. The clock gives no bound, because the terms of a stream that was restored twice are far ahead of it.
-// Both the name in the backup and the name of --as count, because the copy is usually renamed to the original name.
+// findTerms sets job.above. Terms are fencing tokens, and clients know a stream by its name, so they may have seen the
+// terms of every stream that has had that name. The term that state.RestoredTerm derives from the clock is not enough,
+// because the terms of a stream that was restored twice are far above it. Both the name in the backup and the name of
+// --as count, because the copy is usually renamed to the original name.
 func (p *planner) findTerms(ctx context.Context, all *plan) error {
 	byKey, byName := make(map[streamKey]replication.Term), make(map[string]replication.Term)
 	unseen := func(j *job) bool { _, seen := byKey[j.key()]; return !seen && j.err == nil }

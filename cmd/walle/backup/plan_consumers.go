@@ -7,7 +7,8 @@ import (
 )
 
 // At a time T between two records, a consumer is at or beyond its position in the earlier record, unless it was
-// restarted in between. The later record has only its last start, and the time since which it has had its name:
+// restarted in between. The later record has only the consumer's last start, and the time at which it got its name. An
+// unconfirmed consumer is one whose position an operator has to check:
 //
 //	its last start is        the consumer is restored
 //	in the earlier record    at its position there

@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A time T lies between two records. The earlier one has the options, rights and trim points, which carry no times.
-// The later one has the entries, streams and changes of names and columns up to T:
+// A time T lies between two records. The options, rights and trim points come from the earlier record, because their
+// changes carry no times. The later record supplies the entries, streams and changes of names and columns up to T:
 //
 //	      earlier              T                 later
 //	a  [1 …… 100]  101 … 140   |  141 … 200  TRIM  [190 … 200]     a is restored with 1 … 140

@@ -62,13 +62,13 @@ type span struct{ base, last replication.EntryID }
 // need is the range of a stream's entries that the remaining records need.
 type need struct {
 	span
-	baseSoon replication.EntryID // what base will be once the records of another object.MaxPeriod have expired
+	baseSoon replication.EntryID // the value of base after the records of one more object.MaxPeriod have expired
 }
 
 // includes reports whether a file has a needed entry.
 func (n need) includes(f *file) bool { return f.last.ID > n.base && f.before.ID < n.last }
 
-// shortens reports whether a file is to be replaced by its remainder: see shortenFiles.
+// shortens reports whether a file is to be replaced by a copy without its unneeded entries: see shortenFiles.
 func (n need) shortens(f *file) bool {
 	return !f.lost && f.before.ID < n.base && f.last.ID > max(n.base, n.baseSoon)
 }

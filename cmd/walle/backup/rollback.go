@@ -130,8 +130,8 @@ func (c *comparison) lostEntry(lacking []*stream) string {
 func contradicts(saved *stream, b beginning, entries []replication.Entry) bool {
 	switch {
 	case b.term.RecoveredSince(saved.Term):
-		// If the recovery happened during the previous run, the record has both the recovery point and the discarded
-		// entries. isRecovered would then miss the recovery.
+		// The term shows a recovery, which explains a missing entry. This cannot be left to isRecovered: if the
+		// recovery happened during the previous run, the record has both the recovery point and the discarded entries.
 		return false
 	case b.base.ID >= saved.Last.ID:
 		return b.base.ID == saved.Last.ID && !b.base.lacksChain() && !b.base.same(saved.Last)
@@ -153,8 +153,8 @@ func (c *comparison) strayStream() string {
 	return ""
 }
 
-// lostChanges detects that the catalog has lost any other changes. That works only until the cluster has made as many
-// new changes.
+// lostChanges detects any other lost changes, because they leave the catalog's Settled below the record's. That works
+// only until the cluster has made as many new changes as it has lost.
 func (c *comparison) lostChanges() string {
 	if c.dump.Settled < c.previous.Settled {
 		return "its catalog is older than the backup's"

@@ -28,7 +28,7 @@ type kind struct {
 	// The load runs until it has appended params.volume, unless a duration or a count is given.
 	volume    bool
 	onRequest bool // the load runs only if it is named
-	needsDemo bool // the load stops or kills nodes
+	needsDemo bool // the load needs the nodes of --demo, for example to stop or kill them
 }
 
 const defaultDuration = 3 * time.Second

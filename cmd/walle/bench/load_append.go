@@ -78,7 +78,7 @@ func (s *site) pipeOn(ctx context.Context, conn *pgx.Conn, encode encoder, batch
 	return &pipe{conn: raw, encode: encode, inFlight: 1, batch: batch, pace: pace{pause: pause}}, nil
 }
 
-// work implements the work of a load with one pipe.
+// work runs a load that consists of one pipe.
 func (p *pipe) work(ctx context.Context, r *recorder) error {
 	p.rec = r
 	return p.run(ctx)

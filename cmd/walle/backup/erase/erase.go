@@ -45,7 +45,7 @@ type Eraser struct {
 	base    replication.Position
 	columns columns
 	choice  choice
-	keys    []state.FurtherKey // the further unique keys that include a replaced column
+	keys    []state.FurtherKey // the unique keys, besides the main key, that include a replaced column
 }
 
 // New checks a request as far as that is possible without the entries.

@@ -49,7 +49,8 @@ func (d *Delivery) Scan(from replication.EntryID) Scan {
 	return Scan{delivery: d, startID: d.reader.at.StartID, from: from}
 }
 
-// Passed notes that the scan has come to an entry.
+// Passed notes that the scan has reached an entry. The entry counts as delivered only if the scan began at or before
+// the first undelivered entry, and the consumer was not restarted since.
 func (s Scan) Passed(id replication.EntryID) {
 	d := s.delivery
 	if through := d.Through(); s.from <= through+1 && s.startID == d.reader.at.StartID {

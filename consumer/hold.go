@@ -30,7 +30,8 @@ func (s Service) Holders(stream replication.StreamID) []state.Desc {
 }
 
 // HoldsBelow returns the holds that need an entry whose id is less than the parameter end. The earliest hold comes
-// first. A lost reader holds nothing: see state.Snapshot.NextNeeded.
+// first. A lost consumer, whose next entry is already trimmed, holds nothing, with the exceptions listed at
+// state.Snapshot.NextNeeded.
 //
 // The parameter first is the first entry that the stream keeps. The caller must read it before this call reads the
 // positions. Otherwise a consumer could advance, another node could trim up to there, and the consumer would look

@@ -50,7 +50,7 @@ data is kept, and the next run continues with it.`,
 	return cmd
 }
 
-// demoConsole returns a server.Demo.Console.
+// demoConsole returns the function that starts the web console, for the field server.Demo.Console.
 func demoConsole(cfg console.Config) func(context.Context, *server.DemoNodes) (string, func(), error) {
 	return func(ctx context.Context, nodes *server.DemoNodes) (link string, stop func(), err error) {
 		cfg.Demo = nodes

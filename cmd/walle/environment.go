@@ -18,9 +18,8 @@ func variableOf(flag string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// setFromEnvironment sets the flags of cmd that are not on the command line from their
-// variables. An empty variable counts as unset. It returns a complaint about each variable
-// without a flag.
+// setFromEnvironment sets the flags of cmd that are not on the command line from their variables. An empty variable
+// counts as unset. It returns a complaint about each WALLE_ variable that matches no flag.
 func setFromEnvironment(cmd *cobra.Command, environ []string) (complaints []string, err error) {
 	flags := make(map[string]*pflag.Flag)
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {

@@ -89,7 +89,7 @@ func quoted(name string) string { return pgx.Identifier{name}.Sanitize() }
 type nodeState struct {
 	Node  string   `json:"node"`
 	State string   `json:"state"`
-	Void  []string `json:"void_copies,omitempty"` // the names of the streams of which the node has void copies
+	Void  []string `json:"void_copies,omitempty"` // streams of which the node has a copy that no longer counts
 }
 
 // print prints the state as JSON, or the sentence "node NAME predicate".
@@ -128,8 +128,8 @@ const (
 		FROM walle.changes WHERE $1 = ANY (old_members)`
 )
 
-// tellDrained tells the user what to do next with a drained node. It lists the node's void copies now, because DROP
-// NODE cannot see them once the node is stopped.
+// tellDrained tells the user what to do next with a drained node. It also lists the node's void copies, which no longer
+// count but may hold entries that a recovery has lost. DROP NODE cannot see those copies once the node is stopped.
 func tellDrained(cmd *cobra.Command, conn *pgx.Conn, node string) error {
 	const query = `SELECT array_agg(DISTINCT stream) FROM walle.replicas
 		WHERE node = $1 AND state = 'void' AND stream <> '(catalog)'`
@@ -202,8 +202,9 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 	}
 }
 
-// beginDrain runs ALTER NODE … DRAIN. The statement asks the nodes for their free space after the drain has begun. So
-// after an interrupt it gets a moment to finish, because the user should learn whether replicas are moving.
+// beginDrain runs ALTER NODE … DRAIN. The statement first begins the drain, and then asks the nodes for their free
+// space. If an interrupt cancelled it at once, the user would not learn whether replicas are moving. So the statement
+// gets a moment to finish.
 func beginDrain(ctx context.Context, conn *pgx.Conn, node string) error {
 	const grace = 3 * time.Second
 	patient, cancel := context.WithCancel(context.WithoutCancel(ctx))

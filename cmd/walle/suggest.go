@@ -22,8 +22,8 @@ func knownCommand(root *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q for %q%s", args[0], root.CommandPath(), didYouMean("", alike(root, args[0])))
 }
 
-// blameCommand replaces an error about an unknown flag with one about the command, if the command is unknown too.
-// cobra parses the flags first, although they may be right for the command that the user meant.
+// blameCommand replaces an error about an unknown flag with one about the command, if the command is unknown too. cobra
+// reports the flag first, although the flag may be valid for the command that the user has mistyped.
 func blameCommand(root *cobra.Command, args []string, err error) error {
 	if _, unknownFlag := errors.AsType[*pflag.NotExistError](err); !unknownFlag {
 		return err

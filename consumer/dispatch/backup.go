@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A backup stores a queue as text: the prefix savedFormat, then an extended snapshot that is gzipped and
-// base64-encoded.
+// A backup stores a queue as text: the prefix savedFormat, then a snapshot of the queue (see queue/record.go) that is
+// gzipped and base64-encoded.
 const (
 	savedFormat = "1:"
 	savedMax    = 16 << 20 // bytes of the snapshot

@@ -20,8 +20,9 @@ type Effect struct {
 	Trimmed bool // some entries stay parked, because they have been trimmed
 }
 
-// Control applies a verb that needs no receipts, and returns the entries that it has changed. Control does not retry
-// after an unknown outcome, because other entries may be parked or delayed by then.
+// Control applies a verb that needs no receipts, such as Unpark or Cancel, and returns the entries that it has changed.
+// Control does not retry after an unknown outcome, because a second attempt could also affect entries that were parked
+// or delayed in between.
 func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replication.EntryID) (Effect, error) {
 	c := call{Settlement: Settlement{Verb: v}, entries: ids}
 	stream, _ := s.Catalog.Snapshot().StreamByID(t.Log.Consumer.Stream)
@@ -63,8 +64,8 @@ func (s *Service) latestOf(ctx context.Context, t Target) (state.Desc, engine.Bo
 	return stream, b, stream.Ref().Named(err)
 }
 
-// lookUp returns the queue.Entry for each of ids, in ascending order. It omits uncommitted and abandoned entries, and
-// marks trimmed entries as excluded.
+// lookUp returns the queue.Entry for each of ids, in ascending order. It omits uncommitted entries and abandoned ones
+// (see state.LostRange), and marks trimmed entries as excluded.
 func (r entryReader) lookUp(ctx context.Context, ids []replication.EntryID, b engine.Bounds) (entries []queue.Entry, err error) {
 	ids = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id replication.EntryID) bool {
 		return id == 0 || id > b.Commit || r.stream.Lost().Has(id)

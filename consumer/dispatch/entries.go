@@ -22,7 +22,8 @@ type entryReader struct {
 	options *state.Workers
 }
 
-// read calls visit for each committed entry in from..last, until visit returns false. It skips abandoned entries.
+// read calls visit for each committed entry in from..last, until visit returns false. It skips abandoned entries, which
+// are archived entries that an operator has given up as lost.
 func (r entryReader) read(ctx context.Context, from, last replication.EntryID, visit func(queue.Entry, *replication.Entry) bool) error {
 	from, to := r.stream.Lost().FirstRun(from, last)
 	if from > to {
@@ -61,7 +62,7 @@ func errRecovered(stream state.Desc) error {
 }
 
 // readError returns the error of a scan that was about to read entry next. The archive may take longer than readTimeout
-// to fail.
+// to report its failure, so a cancelled read of an archived entry is blamed on the archive.
 func (r *entryReader) readError(scan engine.Scanner, next replication.EntryID) error {
 	switch {
 	case engine.KindOf(scan.Err()) != engine.KindCancelled:

@@ -44,8 +44,8 @@ const totalsInterval = 250 * time.Millisecond
 // from that clock.
 const clockInterval = time.Minute
 
-// record returns the next entry of the log, or nil if none is needed. The parameter called says whether the round has
-// calls.
+// record returns the next entry of the log, or nil if none is needed. The argument called is true if the round has
+// answered any calls.
 func (j *journal) record(q *queue.Queue, called bool) []byte {
 	now := j.last
 	now.Entry, now.Backlog = q.Position(), q.Backlog()
@@ -54,7 +54,8 @@ func (j *journal) record(q *queue.Queue, called bool) []byte {
 		now.FinishedAt = max(now.FinishedAt, uint64(q.Now.Wall))
 	}
 	clockDue := now.Delayed > 0 && q.Now.Clock-j.clock >= clockInterval
-	// A blank, paused consumer must stay blank, because a restore may be about to load its state.
+	// Write no first record for a paused consumer just because its totals have changed. A restore may be about to load
+	// its state, and Load accepts only a consumer without records.
 	changed := now != j.last && !(j.blank && q.Flow.Paused == state.On)
 	j.owed = changed && !q.Decided() && !called && q.Now.Clock-j.clock < totalsInterval
 	if j.owed || !q.Decided() && !changed && !clockDue && !j.snapshotDue {
@@ -76,15 +77,16 @@ func (j *journal) record(q *queue.Queue, called bool) []byte {
 const (
 	// trimTimeout is how long a round waits for a trim of the log.
 	trimTimeout = 250 * time.Millisecond
-	// trimMargin is how many records are kept before a snapshot, so that a slightly lagging replica still holds a
-	// position.
+	// trimMargin is how many records are kept before a snapshot, so that a slightly lagging replica still has a record
+	// from which to read the consumer's position.
 	trimMargin = 16
 )
 
 // trim removes what precedes a snapshot that has just been committed.
 func (j *journal) trim(ctx context.Context, log state.Desc) {
 	first := j.snapshot
-	// No margin during a backfill: after a recovery, the members may be waiting for entries that no replica has.
+	// Keep no margin while the log's members are still copying missing records (a backfill). After a recovery they may
+	// be waiting for records that no replica has, and trimming those records ends the wait.
 	if !log.Backfill.Open {
 		first -= min(first, trimMargin)
 	}

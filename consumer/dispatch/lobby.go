@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// lobby is where the workers of one node wait for the entries of one consumer. Each ring wakes the worker that has
-// waited longest, which then asks the dispatcher. If that worker leaves entries in the queue, it wakes two more
-// workers.
+// lobby is where the workers of one node wait for the entries of one consumer. Each ring (the dispatcher's notification
+// that entries are ready) wakes the worker that has waited longest, which then asks the dispatcher. If that worker
+// leaves entries in the queue, it wakes two more workers.
 //
 // In addition, one worker polls at least four times per lease. Polling keeps the dispatcher's claim alive, and detects
 // a dispatcher whose node hangs.

@@ -14,8 +14,8 @@ import (
 
 const (
 	searchesPerRound = 32
-	// searchTurn is how long a search may go on in one round. It counts from the first entry that the search has passed,
-	// so that each turn advances, however long the archive or another member takes to begin.
+	// searchTurn is how long a search may go on in one round. The time counts only from the first entry that the search
+	// reads. So each turn makes progress, however long the archive or another member takes to return that entry.
 	searchTurn = 10 * time.Millisecond
 )
 
@@ -66,7 +66,7 @@ func (t *turn) take(ctx context.Context) error {
 
 func (t *turn) isFull() bool { return len(t.found) == t.search.Limit }
 
-// pass searches a run of entries that contains no abandoned entry.
+// pass searches a run of entries that contains no abandoned entry (see state.LostRange).
 func (t *turn) pass(ctx context.Context, run state.Run) error {
 	stream := &t.reader.stream
 	req := keys.Request{Keys: [][]byte{[]byte(t.search.Key)},

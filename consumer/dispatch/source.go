@@ -27,7 +27,8 @@ const (
 	readPause   = 250 * time.Millisecond
 )
 
-// source feeds a queue from its stream. Unless the queue is ordered or selective, it needs only the stream's bounds.
+// source feeds a queue from its stream. It reads entries only if the queue is ordered by key, or has a filter or due
+// times. Otherwise it needs only the stream's bounds.
 type source struct {
 	seat      sequencer.Seat
 	queue     *queue.Queue
@@ -93,8 +94,8 @@ func (s *source) fill(ctx context.Context, demand int) {
 	s.note(err)
 }
 
-// skipAbandoned moves the queue past abandoned entries. Otherwise workers could pass them only by a RESTART, which
-// forgets all delayed, parked and scheduled entries.
+// skipAbandoned moves the queue past abandoned entries, which are archived entries that an operator has given up as
+// lost. Otherwise workers could pass them only by a RESTART, which forgets all delayed, parked and scheduled entries.
 func (s *source) skipAbandoned() {
 	for _, lost := range s.stream.Lost() {
 		s.learn(engine.Bounds{Commit: lost.Last})
@@ -102,7 +103,8 @@ func (s *source) skipAbandoned() {
 	}
 }
 
-// surveyPatience is how long a round waits for surveys while it has nothing else to deliver.
+// surveyPatience is how long a round that has nothing else to deliver waits for surveys. A survey reads scheduled
+// entries again, to find those that are due first.
 const surveyPatience = 5 * time.Millisecond
 
 // release makes up to n due entries Ready, and starts a survey if the next release needs one.

@@ -118,8 +118,8 @@ func (s *Service) Watch(ctx context.Context) {
 	}
 }
 
-// debtOf returns the debt of a consumer. It returns no debt if the consumer is lost, unconfirmed or full, because
-// those conditions are reported separately.
+// debtOf returns the debt of a consumer. It returns no debt if the consumer is paused, lost, unconfirmed or at its
+// max_in_flight, because those conditions explain why nothing is delivered.
 func (s *Service) debtOf(ctx context.Context, id replication.StreamID) (debt, error) {
 	ctx, cancel := progress.WithTimeout(ctx, loadTimeout)
 	defer cancel()

@@ -29,8 +29,8 @@ type visitor = func(queue.Entry, *replication.Entry) bool
 
 // start begins the survey that the queue needs, unless one is running. It calls wake when the survey ends.
 //
-// If a release needs a survey, start cancels a running optional survey. The optional one may be waiting for the
-// archive, which the needed one may not have to read.
+// If a release needs a survey, start cancels a running optional survey. An optional survey only lets the position
+// advance. It may be waiting for the archive, and would delay a needed survey that perhaps reads only local entries.
 func (s *surveyor) start(ctx context.Context, q *queue.Queue, read readFunc, wake func()) {
 	if s.optional && q.NeedsSurvey() {
 		s.close()

@@ -21,15 +21,16 @@ func (e Entry) slot() slot { return slot{e.Due, e.ID} }
 func (s slot) compare(o slot) int { return cmp.Or(cmp.Compare(s.due, o.due), cmp.Compare(s.id, o.id)) }
 func (s slot) before(o slot) bool { return s.compare(o) < 0 }
 
-// agenda tracks the entries that the cursor has passed, and that wait for their due time. They take no memory of their
-// own: an entry waits if it is in a stretch, and its slot is above the horizon (W7).
+// agenda tracks the entries that the cursor has passed, and that wait for their due time. The agenda does not store
+// each entry. It stores ranges of ids, called stretches, and the horizon, which is the slot (due time and id) of the
+// last released entry. An entry waits if it is in a stretch, and its slot is above the horizon (W7).
 //
 //	entry     1    2    3    4    5    6    7    8
 //	due       9h   14h  10h  12h  -    8h   20h  13h         the horizon is (10h, 3)
 //	               └─ least 12h ─┘          └ least 13h ┘
 //
-// Entries are released in the order of their slots, and each release moves the horizon. That merges the stretches, so
-// only the one with the least slot has to be read, even after a takeover.
+// Entries are released in the order of their slots, and each release moves the horizon. This works like a merge of
+// sorted lists: to find the next entry, only the stretch with the least slot has to be read, even after a takeover.
 //
 // The cursor must not release an entry just because the clock says that it is due. If its slot is above the horizon,
 // the next Survey of its stretch would find it, and release it again.
@@ -60,7 +61,7 @@ type stretch struct {
 	dirty   bool
 }
 
-// soonMicros is the look-ahead in which a stretch may remember more than Limits.Soon due entries.
+// A stretch may remember more than Limits.Soon slots only for entries that are due within soonMicros from now.
 const soonMicros = 10_000_000
 
 func newAgenda(limits Limits) agenda {

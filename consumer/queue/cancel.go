@@ -8,8 +8,8 @@ import (
 )
 
 // cancellations are the entries that were cancelled before they became Items. Such an entry cannot simply be removed,
-// because every read of the stream finds it again. It therefore stays ahead of the cursor, in its lane or in the
-// agenda. When its turn comes, Queue.open drops it.
+// because every read of the stream finds it again. It therefore stays where it is: ahead of the cursor, behind the Item
+// of its key, or among the scheduled entries. When its turn comes, Queue.open drops it.
 type cancellations struct {
 	ids   idSet
 	dirty []replication.EntryID // added or removed since the last record
@@ -112,9 +112,9 @@ func (q *Queue) cancelAwaited(e Entry) {
 	}
 }
 
-// dropCancelled drops the leading stretches in which only cancelled entries wait, so that the position can advance. A
-// stretch in the middle has to stay: its neighbours may be merged, and a Survey of the merged stretch would find the
-// cancelled entries again.
+// dropCancelled drops the agenda's leading stretches (ranges of scheduled entries) in which only cancelled entries
+// wait, so that the position can advance. A stretch in the middle has to stay: its neighbours may be merged, and a
+// Survey of the merged stretch would find the cancelled entries again.
 func (q *Queue) dropCancelled() {
 	for q.cancelled.ids.Len() > 0 {
 		q.cancelled.removeUpTo(q.Position())

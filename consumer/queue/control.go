@@ -35,7 +35,8 @@ func (q *Queue) Unpark(ids []replication.EntryID) []replication.EntryID {
 func (q *Queue) AnyParked(ids []replication.EntryID) bool { return len(q.among(Parked, ids)) > 0 }
 
 // Hasten ends the delays of the delayed entries among ids, and returns their ids. It skips an entry that was never
-// delivered: such an entry waits for its due time, and is Delayed only because a clock was ahead.
+// delivered: such an entry waits for its due time, and is Delayed instead of scheduled only because a clock was ahead
+// (see Pass).
 func (q *Queue) Hasten(ids []replication.EntryID) []replication.EntryID {
 	ids = slices.DeleteFunc(q.among(Delayed, ids), func(id replication.EntryID) bool { return q.items[id].Worker == Worker{} })
 	for _, id := range ids {
@@ -128,8 +129,9 @@ func (q *Queue) SkipTrimmed() (ids []replication.EntryID) {
 	return ids
 }
 
-// SkipAbandoned gives up the abandoned entries first..last when their turn comes, since nobody can read them. It also
-// forgets their cancellations, because surveys and searches must leave these entries out.
+// SkipAbandoned gives up the abandoned entries first..last when their turn comes. An operator has declared these
+// archived entries lost, so they cannot be read. It also forgets their cancellations, because surveys and searches must
+// leave these entries out.
 func (q *Queue) SkipAbandoned(first, last replication.EntryID) {
 	if first <= q.cursor+1 && q.cursor < last {
 		q.cursor, q.decided, q.finished = last, true, true

@@ -37,7 +37,8 @@ func (q *Queue) Room() int {
 // Offers reports whether Receive would return an entry to a worker that has none.
 func (q *Queue) Offers() bool { return q.Count(Ready) > 0 && q.Room() > 0 }
 
-// OffersToAll reports whether Receive would return an entry to any worker, even one that is already running suspects.
+// OffersToAll reports whether Receive would return an entry to any worker, even one that is already running suspects,
+// which are entries that may be crashing their workers.
 func (q *Queue) OffersToAll() bool { return q.Count(Ready) > q.readyAgain && q.Room() > 0 }
 
 // OffersTo reports whether Receive would return an entry to one worker.
@@ -240,7 +241,8 @@ func (q *Queue) Park(it *Item, why string) {
 	q.move(it, Parked, 0)
 }
 
-// StartTimeouts starts the timeouts of the deliveries in the last record, or of all deliveries after a fold (W4).
+// StartTimeouts starts the timeouts of the deliveries in the last record, or of all deliveries after the queue was
+// rebuilt from its log (W4).
 func (q *Queue) StartTimeouts() {
 	for _, it := range q.starting {
 		if it.Phase == InFlight {

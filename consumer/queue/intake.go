@@ -8,14 +8,14 @@ import (
 
 // lane describes the entries that wait behind an Item: the later entries of the same key, up to the cursor.
 //
-// Unless the Item is Seeking, the lane knows the first such entry, and the records store it too. This matters after a
-// trim, when a search could no longer tell whether the key's next entry was among the trimmed ones.
+// Unless the Item is Seeking, the lane knows the first such entry, and the records store it too. Searching for that
+// entry later would not do: after a trim, a search cannot tell whether the key's next entry was among the trimmed ones.
 type lane struct {
 	key     string
 	next    []replication.EntryID // the first waiting entries, in order
 	partial bool                  // more entries may be waiting than next lists
 	// The field behind counts the waiting entries, without the cancelled ones. In a partial lane, the count is only an
-	// estimate after a recovery, a trim, or a fold of records in the format of release 0.4.
+	// estimate after a recovery, a trim, or a replay of records in the format of release 0.4.
 	behind  int
 	givenUp replication.EntryID // the key's entries up to this id are done without a delivery
 	// searched is the id up to which searches have found no entry of the key. It is kept only in memory.
@@ -60,8 +60,9 @@ func (q *Queue) Pass(e Entry) {
 		q.agenda.add(e.slot(), q.Now.Wall)
 	default:
 		q.cursor++
-		// The entry is at or below the horizon, so the agenda cannot hold it. If it is not due yet, a clock that was
-		// ahead has left the horizon in the future, and the entry is delayed instead.
+		// The entry sorts at or before the last released entry (the horizon), so the agenda cannot hold it. Normally
+		// the entry is then due. But a clock that was ahead may have left the horizon in the future. In that case,
+		// delay the entry until its due time.
 		if it := q.open(e.ID, lane{}); it != nil && e.Due > q.Now.Wall {
 			q.putOff(it, time.Duration(e.Due-q.Now.Wall)*time.Microsecond)
 		}

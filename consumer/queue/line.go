@@ -69,9 +69,9 @@ func (q *Queue) Supply() int { return q.Count(Ready) - q.line.yielded - q.readyA
 
 // readyInTurn yields the Ready Items in the order of their delivery. The queue must not change meanwhile.
 //
-// In an unordered queue, Items are delivered by id. However, the places of released scheduled entries are filled in
-// the order of their due times. Otherwise an entry with a high id and an early due time would be overtaken by every
-// entry that is released after it.
+// In an unordered queue, Items are delivered by id. However, scheduled entries that have become due swap places among
+// themselves, so that they come in the order of their due times. Otherwise an entry with a high id and an early due
+// time would be overtaken by every entry that is released after it.
 func (q *Queue) readyInTurn() iter.Seq[*Item] {
 	if q.ordered {
 		return q.line.items.Scan

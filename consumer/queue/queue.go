@@ -78,7 +78,7 @@ type Limits struct {
 	Followers int // how many entries the lanes remember in total; each lane may always remember its first entry
 	PerKey    int // how many entries one lane remembers
 	Cancelled int // how many cancelled entries may await their turn
-	Stretches int // how many stretches the agenda may have
+	Stretches int // how many ranges of scheduled entries (see stretch) the agenda may have
 	Stretch   int // how many ids a stretch may span, unless it results from a merge
 	// How many of its earliest entries each stretch may always remember; Followers bounds any further ones.
 	Soon int
@@ -129,7 +129,7 @@ type Queue struct {
 	// order is kept only in memory, and no rule depends on it.
 	released []*Item
 
-	readyAgain int  // the number of Ready Items that have failed before; only these can be withheld from a process
+	readyAgain int  // the number of Ready Items that have failed before; only these can be withheld from a worker
 	ranAlone   bool // an entry has run alone since the last delivery, so other entries go first; kept only in memory
 
 	dirty    []*Item // changed since the last record
@@ -179,8 +179,9 @@ func (q *Queue) Position() replication.EntryID {
 
 // Needed returns the first entry that waits for its first attempt. If that entry is trimmed, the consumer is lost.
 //
-// Needed ignores the entries that Trim would park. The consumer's state and warnings are computed from the last
-// record, which may have been written before any round saw the trim.
+// Needed ignores entries that have failed or were delayed, because Trim would park those without making the consumer
+// lost. It has to ignore them even before Trim runs: the consumer's state and warnings are computed from the last
+// record, which may be older than the trim.
 func (q *Queue) Needed() replication.EntryID {
 	needed := min(q.cursor+1, q.agenda.first())
 	if id, ok := q.untried.Min(); ok {

@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Resume prepares a folded queue for use. The parameter is the last entry that has survived. Resume forgets all later
-// entries, because a recovery or a restore of the stream may have reassigned their ids. The next record must be a
-// snapshot.
+// Resume prepares a queue for use after Fold has replayed its records. The parameter is the last entry that has
+// survived any recovery or restore of the stream. Resume forgets all later entries, because their ids may have been
+// reassigned. The next record must be a snapshot.
 func (q *Queue) Resume(surviving replication.EntryID) {
 	q.cursor = min(q.cursor, surviving)
 	q.agenda.cut(0, q.cursor)

@@ -34,7 +34,7 @@ const (
 	flagCancelled
 )
 
-// Decided reports whether there are changes that have to be committed before anybody hears of them (W3).
+// Decided reports whether there are changes that have to be committed before any worker is told of them (W3).
 func (q *Queue) Decided() bool { return q.decided }
 
 // Finished reports whether an entry was acknowledged or given up since the last record.

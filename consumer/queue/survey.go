@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Survey reads one stretch of the agenda again, to find the entries that wait in it. The caller reads the entries
-// From..To and passes each to Add. The caller may do so on another goroutine while the queue is in use.
+// Survey reads one stretch (a range of ids with scheduled entries) again, to find the entries that still wait in it.
+// The agenda remembers only a few of them. The caller reads the entries From..To and passes each to Add. The caller may
+// do so on another goroutine while the queue is in use.
 type Survey struct {
 	From, To replication.EntryID
 
@@ -33,8 +34,9 @@ func (q *Queue) NeedsSurvey() bool {
 // NextSurvey returns the next Survey to run, or nil, and invalidates any earlier Survey. It prefers a Survey that the
 // next release needs. Otherwise it returns one that may let the position advance.
 //
-// The position stops before the first stretch, even if the first entries of that stretch are all done by now. If a
-// release in that stretch is near, the Survey is deferred, because the release would invalidate it.
+// The position stops before the first stretch, even if the first entries of that stretch are all done by now. A Survey
+// of that stretch finds its first waiting entry. That Survey is deferred if an entry of the stretch is about to be
+// released, because the release would invalidate it.
 func (q *Queue) NextSurvey() *Survey {
 	a := &q.agenda
 	a.survey = nil

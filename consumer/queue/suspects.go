@@ -8,9 +8,10 @@ import (
 // An entry that kills its process makes all entries of that process time out, and so does a bad deployment. They all
 // become suspects. The queue has to find the poisonous one, if there is any, and must not park the others with it.
 //
-// If the queue cannot tell which entries share a process, it can only ask that each suspect runs alone. Two kills then
-// make a worker with 50 handlers run 50 entries one after another. So a worker may name its process. That process gets
-// suspects beside its other entries, and each further timeout puts the suspects into smaller groups:
+// If the queue cannot tell which entries share a process, it can only ask that each suspect runs alone. That is slow:
+// after two crashes, a worker with 50 handlers has to run 50 suspects one after another. So a worker may give its
+// process a name (see SessionNamed). A named process gets suspects beside its other entries, and each further timeout
+// puts the suspects into smaller groups:
 //
 //	timeouts                   2     3     4     5
 //	suspects in one process    64    8     1     alone
@@ -102,9 +103,9 @@ func (p *process) add(groupSize int) {
 	p.suspects, p.groupSize = p.suspects+1, min(p.groupSize, groupSize)
 }
 
-// leavesToOther reports whether p should leave an Item to another process, which has handed the Item back and is
-// draining its entries to run the Item alone. If each busy process got the Item in turn, they would all stop
-// receiving.
+// leavesToOther reports whether p should leave an Item to another process. That process got the Item to run alone, has
+// handed it back, and is now finishing its other entries first. If each busy process got the Item in turn, they would
+// all stop taking new entries to make room for it.
 func (p *process) leavesToOther(it *Item) bool {
 	handedBack := it.alone && !it.timedOut && it.Worker.Session != p.worker.Session
 	return handedBack && p.busy[it.Worker.Session] && p.busy[p.worker.Session]

@@ -52,7 +52,7 @@ func (a *archiveSite) byTenth(r *recorder, what string, do func(first, last int6
 	return nil
 }
 
-// archiveCost appends --volume to a plain stream and to an archived one in turns, and compares the nodes' processor time.
+// archiveCost appends --volume alternately to a plain and to an archived stream, and compares the nodes' processor time.
 func archiveCost(_ context.Context, a *archiveSite) (work, error) {
 	return func(ctx context.Context, r *recorder) error {
 		var each [2]float64

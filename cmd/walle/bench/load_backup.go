@@ -18,7 +18,8 @@ import (
 // same rate. The comparison cancels out the effect that any writer has on a disk that it shares with the nodes.
 type backupCost struct{}
 
-// backupTurn is the default length of a turn. It is enough for a few files of a backup.
+// backupTurn is the default length of a turn: one measurement, beside either a backup or the plain writer. It is long
+// enough for a backup to write a few files.
 const backupTurn = 6 * time.Second
 
 func (backupCost) prepare(ctx context.Context, s *site, p params) (work, error) {

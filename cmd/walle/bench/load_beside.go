@@ -119,7 +119,7 @@ func archiveBacklog(ctx context.Context, s *site, p params) (work, error) {
 	}, err
 }
 
-// backlog creates a stream, calls before, and fills the stream with --backlog bytes.
+// backlog creates a stream, calls the function before, and then fills the stream with --backlog bytes.
 func (s *site) backlog(ctx context.Context, p params, before func()) (f filling, err error) {
 	if f.conn, err = s.connect(ctx, 0); err != nil {
 		return f, err
@@ -170,7 +170,7 @@ func queryNowAndThen(ctx context.Context, s *site, p params) (work, error) {
 // away returns the node to stop or kill, which no session uses.
 func (s *site) away() *launch.Node { return s.demo.Nodes[len(s.demo.Nodes)-1] }
 
-// stopNode stops a node, which then behaves as if its disk hung.
+// stopNode freezes a node's process during the measurement, so that the node behaves as if its disk hung.
 func stopNode(_ context.Context, s *site, _ params) (work, error) {
 	n := s.away()
 	return func(ctx context.Context, _ *recorder) error {
@@ -182,7 +182,7 @@ func stopNode(_ context.Context, s *site, _ params) (work, error) {
 	}, nil
 }
 
-// backfill stops a node while a stream grows, and starts it again during the measurement.
+// backfill kills a node before a stream grows, and starts the node again during the measurement.
 func backfill(ctx context.Context, s *site, p params) (work, error) {
 	n := s.away()
 	f, err := s.backlog(ctx, p, n.Kill)

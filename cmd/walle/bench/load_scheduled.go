@@ -27,7 +27,8 @@ const (
 	notice  = 500 * time.Millisecond // the time between a measured job's append and its due time
 )
 
-// newScheduledQueue returns a queue whose dispatcher has passed p.scheduled jobs, which are due at random times of a year.
+// newScheduledQueue returns a queue with p.scheduled jobs, which are due at random times within the next year. The queue's
+// dispatcher has already read past these jobs.
 func (s *site) newScheduledQueue(ctx context.Context, p params) (queue, error) {
 	q, err := s.newQueue(ctx, p, byDueTime)
 	if err != nil {

@@ -16,8 +16,8 @@ type sustained struct{}
 const (
 	sustainedStreams  = 500
 	sustainedSessions = 4
-	// sustainedTick is how often a session of an open loop sends what is due. A write for each append would take an
-	// eighth of a small machine. The wait counts as latency.
+	// sustainedTick is how often a session of an open loop sends the appends that are due. A separate write for each
+	// append would take an eighth of a small machine's processor time. The wait for the tick counts as latency.
 	sustainedTick = time.Millisecond
 	// sustainedPeriod is the length of the first and the last part of a run, whose rates are compared. A short run
 	// uses shorter parts.

@@ -198,7 +198,8 @@ func (s *site) newQueue(ctx context.Context, p params, kind queueKind) (q queue,
 	return q, err
 }
 
-// fill appends the entries of the stuck key, and then the others. It takes the stuck key's first entry, and keeps it.
+// fill appends --stuck entries with one key, and then the entries of the other keys. It receives the first entry and
+// never acknowledges it, so that the rest of that key's entries are stuck behind it.
 func (q queue) fill(ctx context.Context, p params) error {
 	data := newPayloads(p.size, 2)
 	rows := pgx.CopyFromSlice(p.stuck+p.entries, func(i int) ([]any, error) {

@@ -16,7 +16,8 @@ type comparison struct {
 	Figures []figure `json:"figures"`
 }
 
-// figure has the medians of both programs' turns, and the quartiles of the ratios within the rounds.
+// figure compares one quantity, such as the rate. It has each program's median, and the quartiles of This/Other over
+// the rounds.
 type figure struct {
 	Name   string     `json:"name"`
 	Rounds int        `json:"rounds"`

@@ -201,7 +201,7 @@ func (p *payloads) fork(seed uint64) *payloads {
 	return &payloads{sizes: p.sizes, random: rand.New(rand.NewPCG(seed, 2)), chance: p.chance}
 }
 
-// next returns the data of another entry. They stay valid, and must not be changed.
+// next returns the data of another entry. The slice stays valid, and must not be modified.
 func (p *payloads) next() []byte {
 	n := int(p.sizes.least)
 	if spread := int(p.sizes.most) - n; spread > 0 {

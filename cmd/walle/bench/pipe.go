@@ -25,8 +25,8 @@ type pipe struct {
 	pace     pace
 	strict   bool // any error ends the run
 	rec      *recorder
-	// Optional callbacks: begun is called when an operation begins; ended replaces
-	// rec.record.
+	// Optional callbacks. The function begun is called when an operation begins. The function ended is called instead
+	// of rec.record.
 	begun func(op)
 	ended func(end time.Duration, ops ...op)
 

@@ -147,7 +147,7 @@ func (d *drawing) throughput() (*plot.Plot, error) {
 	return bounded(p), nil
 }
 
-// bounded extends the axes of a plot whose values are all equal.
+// bounded gives each axis a range of non-zero length, even if the plot is empty or all its values are equal.
 func bounded(p *plot.Plot) *plot.Plot {
 	if p.Y.Min > p.Y.Max { // nothing was added
 		p.X.Min, p.X.Max, p.Y.Min, p.Y.Max = 0, 1, 1, 10

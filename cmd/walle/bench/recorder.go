@@ -10,7 +10,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// An op is an operation that has begun. Times are since the recorder was made.
+// An op is an operation that has begun. Its start is measured from the creation of the recorder.
 type op struct {
 	start   time.Duration // when the operation was due; the constant unmeasured if its latency has no meaning
 	entries int

@@ -197,7 +197,7 @@ func duration(ms float64) string {
 	return fmt.Sprintf("%.2f ms", ms)
 }
 
-// count formats a number with commas; one below ten gets a decimal.
+// count formats a number with thousands separators. A number below ten gets one decimal place.
 func count(n float64) string {
 	if n < 10 {
 		return fmt.Sprintf("%.1f", n)

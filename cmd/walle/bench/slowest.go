@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// slowest keeps the slowest operations of a load. A stall delays everything that is in flight, so of operations that
-// overlap in time it keeps only the slowest. The zero value keeps none.
+// slowest keeps the slowest operations of a load. One stall delays all operations in flight, but should be listed only
+// once. So among operations that overlap in time, only the slowest is kept. The zero value keeps none.
 type slowest struct {
 	limit int
 	spans []span // the longest first

@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	// moveTimeout limits the search for another node. Without a majority, most other nodes hang, and a panel still
-	// needs time to show what its own node has.
+	// moveTimeout limits the search for another node. Without a majority, most other nodes hang. The search must give
+	// up early enough for the panel to show what its current node has.
 	moveTimeout = 1500 * time.Millisecond
 	maxRepeats  = 3 // retries after SQLSTATE 40001
 )
 
-// read calls work with a session. work must only read. After SQLSTATE 40001, read calls work again with a new session.
-// After 57P03, it tries each other node once. It returns the last session, which the caller must release, or nil if no
-// node has answered.
+// read calls work with a session. work must only read. After SQLSTATE 40001 (serialization failure), read calls work
+// again with a new session. After 57P03 (the node cannot serve the read), it tries each other node once. It returns the
+// last session, which the caller must release, or nil if no node has answered.
 func (p *pool) read(ctx context.Context, work func(*session) error) (*session, error) {
 	s, err := p.open(ctx)
 	if err != nil {

@@ -19,9 +19,10 @@ const maxRequestBytes = 1 << 20
 
 // sameOrigin refuses the requests that other sites can make a browser send.
 //
-// A site whose name resolves to loopback (DNS rebinding) is its own origin, but has a foreign Host. Any port is
-// accepted, because of tunnels. http.CrossOriginProtection is not enough for the rest: it lets every GET pass, and a
-// GET can carry a condition in SQL.
+// If a foreign site's name resolves to loopback (DNS rebinding), the browser treats its requests as same-origin. Only
+// the Host header reveals them, so the host must be loopback. Any port is accepted, because of tunnels. For
+// cross-origin requests, http.CrossOriginProtection is not enough: it lets every GET pass, and a GET can carry a
+// condition in SQL.
 func sameOrigin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()

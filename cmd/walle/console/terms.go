@@ -29,8 +29,8 @@ type probe struct {
 	Time     time.Time
 }
 
-// loadTerms lists the last terms that have entries. GROUP BY term would read the whole stream. But terms never
-// decrease along it, so the start of each can be found as in a binary search.
+// loadTerms lists the last terms that have entries. GROUP BY term would read the whole stream. But terms never decrease
+// along a stream, so the first entry of each term can be found as in a binary search.
 func loadTerms(ctx context.Context, s *session, q params) (any, error) {
 	t, err := openTable(ctx, s, q)
 	if err != nil {

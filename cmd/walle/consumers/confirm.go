@@ -14,8 +14,8 @@ var errMissing = errors.New("does not exist, or your role has no privilege on it
 
 func missing(name string) error { return fmt.Errorf("consumer %q %w", name, errMissing) }
 
-// confirm returns nil if the user agrees, by --yes or on the terminal. deed describes the change, and must end with
-// the consumer's name, because the consumer's position is appended to it.
+// confirm returns nil if the user agrees, by --yes or on the terminal. The parameter deed describes the change. It must
+// end with the consumer's name, because confirm appends ", which is at entry …" to it.
 func confirm(cmd *cobra.Command, conn *pgx.Conn, name, deed string) error {
 	if yes, _ := cmd.Flags().GetBool("yes"); yes {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 )
 
-// selection is a statement, and the entries that a command line names for it.
+// selection is a RETRY or SKIP statement, together with the entries that the command line selects for it.
 type selection struct {
 	verb, clause string
 	state        string // the state of the entries that the statement changes

@@ -13,8 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// guardCrew runs the jobs of a Crew until the orders end. If no job is running at that time, it does not kill the
-// daemons that finished jobs have started, such as a sendmail that delivers in the background.
+// guardCrew runs the jobs of a Crew until the channel orders is closed. If a job is still running then, guardCrew kills
+// all descendants. Otherwise it spares the daemons that finished jobs have started, such as a sendmail that delivers in
+// the background.
 func guardCrew(orders <-chan order, reports *gob.Encoder) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // the reader of the standard error may go away
 	exits, finished := make(chan os.Signal, 1), make(chan report)
@@ -98,7 +99,7 @@ func startJob(o order) (*runningJob, error) {
 	return j, nil
 }
 
-// await waits for the command to end. It then kills any processes that the command left behind, which would otherwise
+// await waits for the command to end. It then kills the rest of the command's process group, which would otherwise
 // overlap with the next job.
 func (j *runningJob) await() (o Outcome) {
 	select {
@@ -121,8 +122,8 @@ func (j *runningJob) await() (o Outcome) {
 	return o
 }
 
-// signal sends a signal to the job's processes, including those that have left the command's process group, as
-// timeout(1) does. Once the guard has adopted such a process, only its session tells which job it belongs to.
+// signal sends a signal to the job's processes, including those that have left the command's process group (timeout(1),
+// for example, leaves it). Once the guard has adopted such a process, only its session tells which job it belongs to.
 func (j *runningJob) signal(s syscall.Signal) {
 	for _, p := range descendants(j.pid, nil) {
 		if session, err := unix.Getsid(p.pid); err == nil {

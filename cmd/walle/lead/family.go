@@ -9,11 +9,11 @@ import (
 )
 
 // family is the user's command and all that it has started: its process group, and on Linux also the strays, which are
-// the processes that have left the group. A stray cannot escape further: when its parent exits, the ancestor adopts
-// it.
+// the processes that have left the group. A stray cannot escape further: when its parent exits, the process in the
+// field ancestor adopts it.
 type family struct {
 	group    int   // the command's process id; 0 until it has started
-	ancestor int   // the guard, or the wrapper if the guard has died
+	ancestor int   // the guard process; after its death the wrapper, which is walle lead itself
 	spared   []int // descendants of the ancestor that are older than the command, such as the logger in 2> >(logger)
 
 	kill   func(pid int, s syscall.Signal) error

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dieWithParent has the kernel kill a child when this process dies. This matters if the guard is killed together with
-// the wrapper.
+// dieWithParent has the kernel kill a child when this process dies. This matters if the guard process and walle lead
+// are killed together, so that neither can kill the command.
 func dieWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }
 
 // adoptOrphans makes this process, instead of init, the parent of each descendant whose own parent exits.

@@ -13,7 +13,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/exit"
 )
 
-// guard is the wrapper's side of the guard process, whose own side is in guard_process.go.
+// guard is the handle with which the wrapper (the process walle lead or walle work) controls its guard process. The
+// guard process runs the user's command, and kills it if the wrapper dies or freezes. Its code is in guard_process.go.
 type guard struct {
 	family    *family
 	socket    *os.File
@@ -23,8 +24,8 @@ type guard struct {
 	childless <-chan struct{}         // closed when the wrapper has no children left
 }
 
-// order is a message to the guard. It tells the guard to kill the family unless another order arrives within After.
-// The first order also starts the command.
+// order is a message to the guard. It tells the guard to kill the family (the command and its descendants) unless
+// another order arrives within After. The first order also starts the command.
 type order struct {
 	After      time.Duration
 	Argv, Env  []string
@@ -157,8 +158,8 @@ func (g *guard) dismiss() {
 // endOrders makes the guard kill the family, and exit.
 func (g *guard) endOrders() { _ = syscall.Shutdown(int(g.socket.Fd()), syscall.SHUT_WR) }
 
-// awaitExit waits for the guard to exit. If the guard failed or was killed, the wrapper has adopted the family, so
-// awaitExit kills the family.
+// awaitExit waits for the guard to exit. A guard that failed or was killed may have left the family running. The
+// wrapper has then adopted those processes, and awaitExit kills them.
 func (g *guard) awaitExit() {
 	if status := <-g.ended; status != 0 {
 		g.family.ancestor = os.Getpid()

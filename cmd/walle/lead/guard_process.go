@@ -12,7 +12,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// GuardCommand returns the hidden command that the guard runs. Its argument is the socket to the wrapper.
+// GuardCommand returns the hidden command that the guard runs. Its argument is the descriptor of the socket to the
+// wrapper, which is the process walle lead or walle work.
 func GuardCommand() *cobra.Command {
 	var forCrew bool
 	cmd := &cobra.Command{
@@ -29,8 +30,8 @@ func GuardCommand() *cobra.Command {
 	return cmd
 }
 
-// runGuard is the main function of the guard. It ignores errors in sending reports, because the orders end anyway if
-// the wrapper is gone.
+// runGuard is the main function of the guard. It ignores errors in sending reports, because such an error means that
+// the wrapper is gone, and the channel of orders then closes anyway.
 func runGuard(socket *os.File, forCrew bool) {
 	catchForwarded() // the guard must survive these signals, which a service manager may send to all processes
 	adoptOrphans()

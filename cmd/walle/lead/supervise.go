@@ -18,7 +18,7 @@ var (
 	errSuspended  = errors.New("it was suspended for longer than the lease")
 )
 
-// supervisor decides when the family gets SIGTERM and SIGKILL.
+// supervisor decides when the family (the user's command and its descendants) gets SIGTERM and SIGKILL.
 //
 //	renewal ├──────────── valid_ms ────────────┤ a quarter of the lease ┤ another machine may start
 //	                      TERM ├── grace ──┤ KILL

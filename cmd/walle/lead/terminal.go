@@ -13,14 +13,16 @@ import (
 	"golang.org/x/term"
 )
 
-// terminal makes two process groups behave as one job of the user's shell: the command's, and the wrapper's, which also
-// has the rest of its pipeline and the script that runs it. Only one of them can be in the foreground, so:
+// terminal makes two process groups behave as one job of the user's shell. One is the command's group. The other is the
+// group of the wrapper (walle lead itself), which also contains the rest of the pipeline and the calling script. Only
+// one group can be in the foreground, so:
 //
 //   - A group that uses the terminal from the background is stopped by the kernel. If the other group is in the
 //     foreground, the two change places.
 //   - Ctrl-Z and Ctrl-C reach only the foreground. If they stop or end the command, they are repeated for the other group.
 //
-// A suspended wrapper renews nothing, so the guard kills the command unless the job is resumed within the lease.
+// A suspended wrapper does not renew the lease, so the guard process kills the command unless the job is resumed within
+// the lease.
 type terminal struct {
 	fd      int // the descriptor of the controlling terminal; -1 if there is none
 	own     int // the wrapper's process group

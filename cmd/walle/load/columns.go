@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// constant matches the defaults that a node does not compute for each row.
+// constant matches a column default that is a literal, as opposed to an expression that a node evaluates for each row.
 var constant = regexp.MustCompile(`^(true$|false$|[-+.0-9'])`)
 
 func isGenerated(c table.Column) bool { return c.Generated }

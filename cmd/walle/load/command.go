@@ -174,7 +174,8 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	return errors.Join(err, printErr, p.advanceCounter(cmd.Context(), columns, r.tally.Counter))
 }
 
-// descriptor matches the names that a shell gives to its pipes, as for <(…). No file can be created beside them.
+// descriptor matches the names that a shell gives to its pipes, as for <(…). A progress file cannot be created next to
+// such an input.
 var descriptor = regexp.MustCompile(`^(-|/dev/stdin|(/dev|/proc/[^/]+)/fd/\d+)$`)
 
 func (o *options) start(ctx context.Context, names []string) (s start, err error) {
@@ -243,7 +244,8 @@ func (m *mark) hintSkipExisting() string {
 		hintSkipExisting, m.Skipped)
 }
 
-// errUnbegun explains the error of a run that was told where to begin, and that has not saved any progress.
+// errUnbegun explains the error of a run that has --restart, --from-line or --from-row, and that has not saved any
+// progress.
 func errUnbegun(err error, cmd *cobra.Command) error {
 	if cmd.Context().Err() != nil {
 		err = interrupt.Err

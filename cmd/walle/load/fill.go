@@ -26,8 +26,8 @@ const hintSkipExisting = "To leave out the rows whose keys exist, whatever their
 const fillRows = 2000
 
 // filler replaces the loader for --skip-existing. It appends only the rows whose unique keys the stream lacks. A row
-// that is sent twice is skipped too. So the filler needs no mark file, and simply sends a batch again if it gets no
-// answer.
+// that is sent twice is skipped too. So the filler needs no progress file (see the type mark), and simply sends a batch
+// again if it gets no answer.
 type filler struct {
 	appender *appender.Appender
 	connect  func(context.Context) (session, claim, error)
@@ -98,8 +98,8 @@ func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
 }
 
 // firstTarget returns the initial conflict target for ON CONFLICT. Without a target, an INSERT skips a row that
-// conflicts on any key. That is wrong if the node generates one of the keys, because a counter that is behind would
-// make new rows look like duplicates.
+// conflicts on any key. That is wrong if the node generates one of the keys, because the table's counter may generate a
+// number that an existing row already has. The new row would then be skipped as a duplicate.
 func (f *filler) firstTarget(given []table.Column) (target string) {
 	generated := false
 	for _, k := range f.keys {
@@ -151,7 +151,7 @@ func (f *filler) explain(err error, cmd *cobra.Command) error {
 func (f *filler) finish(out io.Writer, s start) error {
 	_, err := fmt.Fprintf(out, "%s appended to stream %s, and %s\n", plural.Count(f.appended, "row was", "rows were"),
 		f.claim.Name, plural.Count(f.rows-f.appended, "key was there already", "keys were there already"))
-	m, _ := s.file.read() // a file that is not a mark is left alone
+	m, _ := s.file.read() // a file that does not hold a load's progress is left alone
 	isOwn := m != nil && !m.Ended && (m.belongsTo(f.claim) || m.unbegun())
 	switch {
 	case err != nil || !isOwn || !slices.Equal(m.Inputs, s.names()):

@@ -80,8 +80,8 @@ type rowForm struct {
 	generates bool           // the stream has generated columns, so the statements must list their columns
 }
 
-// newRowForm returns the form for a stream. It fails unless the stream's columns still begin with the given columns,
-// for which the rows were converted.
+// newRowForm returns the form for a stream. The parameter made lists the columns for which the rows were converted.
+// newRowForm fails unless the stream's columns still begin with these.
 func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table.Column) (rowForm, error) {
 	columns, err := readColumns(ctx, conn, stream)
 	if err != nil {
@@ -93,7 +93,7 @@ func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table
 	if len(columns) < len(made) || !slices.EqualFunc(columns[:len(made)], made, same) {
 		return rowForm{}, fmt.Errorf("stream %s has other columns than when the command began", stream)
 	}
-	for i := range made { // keep the old defaults: the rows omit values that equal them, whatever the defaults are now
+	for i := range made { // a converted row omits trailing values that equal the old defaults, so keep those defaults
 		columns[i].Default = made[i].Default
 	}
 	return rowForm{pgx.Identifier{stream}.Sanitize(), columns, generates}, nil
@@ -128,8 +128,8 @@ func (f rowForm) copyStatement() string {
 	return "COPY " + f.stream + " FROM STDIN (FORMAT binary)"
 }
 
-// confirm checks that no column was dropped. If as many columns were added as dropped, the node would have accepted
-// the rows without an error.
+// confirm checks that no column was dropped. Values are sent by position. So if as many columns were added as dropped,
+// the node has put values into the wrong columns without an error.
 func (f rowForm) confirm(ctx context.Context, conn *pgx.Conn) error {
 	rows, _ := conn.Query(ctx, "SELECT attnum FROM pg_attribute WHERE attrelid = to_regclass($1) AND attisdropped", "public."+f.stream)
 	dropped, err := pgx.CollectRows(rows, pgx.RowTo[int16])

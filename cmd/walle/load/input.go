@@ -56,7 +56,7 @@ type parser func(text table.Source, yield func([]byte) bool) error
 // repeatable reports whether the input, or its beginning, can be read more than once.
 func (in input) repeatable() bool { return in.info != nil || in.kept != nil }
 
-// stamp changes when a file is written. It is "" for a pipe.
+// stamp returns the file's size and modification time, which change when the file is written. It is "" for a pipe.
 func (in input) stamp() string {
 	if in.info == nil || in.kept != nil {
 		return ""
@@ -81,7 +81,7 @@ type reader struct {
 }
 
 // check reads the files among the inputs to their end, so that a bad one is refused before anything is appended. An
-// append cannot be taken back, and the checksum of a compressed file comes last.
+// append cannot be undone, and damage to a compressed file may show only in the checksum at its end.
 func (r *reader) check(ctx context.Context, inputs []input, progress func()) (err error) {
 	for _, in := range inputs {
 		if !in.repeatable() {

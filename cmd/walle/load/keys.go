@@ -25,8 +25,8 @@ func readKeys(ctx context.Context, conn *pgx.Conn, stream string) ([]uniqueKey, 
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[uniqueKey])
 }
 
-// target returns the key as the target of ON CONFLICT, or "" if the node generates one of its columns because it is not
-// among the given ones.
+// target returns the key as the target of ON CONFLICT, or "" if one of the key's columns is not among the given
+// columns. The node then generates that column's value.
 func (k uniqueKey) target(given []table.Column) string {
 	var names []string
 	for _, number := range k.Numbers {
@@ -39,8 +39,8 @@ func (k uniqueKey) target(given []table.Column) string {
 	return "(" + strings.Join(names, ", ") + ")"
 }
 
-// isGeneratedKey reports whether an error is about a key that the node has generated. The row may then be new: a
-// counter is behind if earlier rows have given their own numbers.
+// isGeneratedKey reports whether an error is about a key that the node has generated. The row is then not necessarily a
+// duplicate: if earlier rows supplied their own numbers, the table's counter may generate one of those numbers again.
 func isGeneratedKey(err error, keys []uniqueKey, given []table.Column) bool {
 	violated, ok := violatedKey(err, keys)
 	return ok && violated.target(given) == ""
@@ -62,8 +62,9 @@ func hasUniqueKey(columns []table.Column) bool {
 }
 
 // markUnique sets Unique on one column of each key that would catch any row that is sent twice. A key with a nullable
-// column cannot do that. A load sends all columns except perhaps the generated ones, so if a key has a generated
-// column, that column represents the key.
+// column cannot do that. A key also catches nothing if the load leaves out its generated column, and generated columns
+// are the only ones that a load may leave out. So if a key has a generated column, Unique is set on that column, and
+// disappears with it.
 func markUnique(keys []uniqueKey, columns []table.Column) {
 	for _, key := range keys {
 		var generated, others []*table.Column

@@ -9,12 +9,12 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/appender"
 )
 
-// graceTime is how long a batch may continue after an interrupt. The outcome of the batch is then known, and the
-// session survives to release the claim.
+// graceTime is how long a batch may continue after an interrupt. If the batch finishes in that time, its outcome is
+// known, and the session survives to release the claim.
 const graceTime = 5 * time.Second
 
-// loader appends lines to a stream, each exactly once. For each batch it stages the lines, records the batch as
-// pending in the mark, and commits.
+// loader appends lines to a stream, each exactly once. For each batch it stages the lines, records the batch as pending
+// in the mark (the load's progress file, see mark.go), and commits.
 //
 // If the answer to a commit is lost, the loader cannot simply send the batch again, since that could append it twice.
 // So each new session first reconciles the mark with the stream (reconcile.go).
@@ -82,9 +82,9 @@ func (l *loader) useSession(ctx context.Context) (err error) {
 			return err
 		}
 		l.progress(l.mark.appended())
-		// Save the mark before waiting, because a slow pipe may keep the load waiting for hours. If the load were
-		// killed then, its entries might be trimmed before the next run, which could not tell whether the pending
-		// batch had arrived.
+		// The stored mark still lists the last batch as pending. Save the mark before waiting for input, which may take
+		// hours with a slow pipe. Otherwise, if the load were killed and the batch's entries were trimmed, the next run
+		// could not tell whether the batch had arrived.
 		if l.feed.idle() {
 			if err := l.save(); err != nil {
 				return err

@@ -69,7 +69,8 @@ type pending struct {
 // pending batch: any number of the entries after Entry may be lines of the load.
 func (m *mark) legacy() bool { return m.Term == 0 }
 
-// unbegun reports whether the mark only records where a run was told to begin. That run never reached its stream.
+// unbegun reports whether the mark only records the line at which a run was told to begin (see start.declare). That run
+// ended before it could append.
 func (m *mark) unbegun() bool { return m.Created.IsZero() }
 
 // reach returns the last line that the load may have appended.
@@ -80,9 +81,9 @@ func (m *mark) reach() int64 {
 	return m.Lines
 }
 
-// headLines returns how many lines distinguish one input from another. They reach up to the first appended line, since
-// a skipped line may be a header that all inputs share. The number is capped, because the lines have to fit into
-// memory.
+// headLines returns how many leading lines are compared to tell one input from another. These are the skipped lines and
+// the first appended line. The skipped lines alone would not do, since they may be a header that all inputs share. The
+// number is capped, because the lines have to fit into memory.
 func (m *mark) headLines() int64 { return min(m.Skipped+1, 1000) }
 
 // maxOthers limits mark.Others, for a file that is loaded into a new stream again and again.

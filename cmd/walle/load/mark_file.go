@@ -16,7 +16,8 @@ import (
 	"github.com/walle-log/walle/internal/atomicfile"
 )
 
-// markFile is the path of a load's mark. If it is empty, the mark is not stored.
+// markFile is the path of the file that stores a load's progress, which is called its mark. If the path is empty, the
+// mark is not stored.
 type markFile string
 
 const (
@@ -28,7 +29,7 @@ const (
 )
 
 // lock keeps other runs from using the mark until unlock is called or the process ends. The claim is not enough,
-// because a run has no claim between two sessions.
+// because a run does not hold it while reconnecting.
 func (f markFile) lock() (unlock func(), err error) {
 	for f != "" {
 		file, err := os.OpenFile(string(f)+lockSuffix, os.O_RDWR|os.O_CREATE, 0o600)

@@ -56,8 +56,8 @@ func (p *pipe) Read(to []byte) (int, error) {
 	return n, nil
 }
 
-// keep copies more of a pipe to a temporary file, which the caller must close. It stops at the end of the pipe. Unless
-// patience is 0, it also stops once patience has passed since the first new bytes arrived.
+// keep copies more of a pipe to a temporary file, which the caller must close. It stops at the end of the pipe. If the
+// duration patience is not 0, keep also stops that long after the first new bytes arrive.
 func (in *input) keep(ctx context.Context, patience time.Duration) (err error) {
 	if in.kept == nil {
 		if in.kept, err = os.CreateTemp("", "walle-load-"); err != nil {

@@ -277,7 +277,7 @@ func (p *preparation) create(ctx context.Context, statement string) error {
 	})
 }
 
-// count ends a dry run with the notes that a load would give.
+// count ends a dry run by printing the notes that a load would print, and the number of lines or rows.
 func (p *preparation) count(ctx context.Context, columns bool) error {
 	var n int64
 	r := &reader{say: p.say, columns: columns}

@@ -33,7 +33,8 @@ func (s start) loaded() int64 {
 	return 0
 }
 
-// declare records in the mark where this run begins. It runs before the input is checked, which may take long.
+// declare records in the mark (the load's progress file) where this run begins. It runs before the input is checked,
+// which may take long.
 //
 // A user continues an interrupted load by omitting --from-line. If there were no mark yet, that next run would append
 // the lines that this run was told to skip.

@@ -46,8 +46,8 @@ type options struct {
 // minTimeout is long enough for a node to report that it has no majority.
 const minTimeout = 3 * time.Second
 
-// gcPercent keeps the memory of a busy relay small. By default, its garbage would grow to the size of the program's
-// heap floor.
+// gcPercent keeps the memory of a busy relay small. By default, its garbage would grow as large as the padding that
+// main adds to the heap (see budget.PadHeap).
 const gcPercent = 20
 
 // Command returns the command walle outbox.

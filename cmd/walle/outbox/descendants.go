@@ -14,8 +14,8 @@ import (
 
 // withFamily begins a query about table $1 and its descendants. The fragments below are subqueries of such a query.
 //
-// The descendants pass through an array, because the planner assumes that an array is short. Without it, any table
-// with many partitions would make each poll read all foreign keys.
+// The descendants pass through an array, because the planner assumes that an array is short. Without the array, any
+// table with many partitions would raise the planner's estimate, and each poll would read all foreign keys.
 const withFamily = `WITH RECURSIVE tree (node) AS (
 		SELECT to_regclass($1) UNION SELECT inhrelid::regclass FROM pg_inherits JOIN tree ON inhparent = node),
 	family (member) AS (SELECT unnest(ARRAY(TABLE tree))) `

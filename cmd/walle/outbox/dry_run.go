@@ -163,9 +163,10 @@ func (d dryRun) checkWriter() error {
 	return nil
 }
 
-// checkState looks for a conflict. It runs Resume on a table and a stream that discard all writes. Without a claim,
-// the comparison is valid only if the state is the same before and after the stream's tail is read. If the state has
-// changed, a relay is running, and that relay has already made the comparison.
+// checkState looks for a conflict. It runs Relay.Resume, which compares the stored state with the stream's tail, on a
+// table and a stream that discard all writes. A dry run holds no claim, so the comparison is valid only if the state is
+// the same before and after the stream's tail is read. If the state has changed, a relay is running, and that relay has
+// already made the comparison.
 func (d dryRun) checkState() (err error) {
 	claim := relay.Claim{Name: d.stream}
 	if claim.Stream, err = d.s.identify(); err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // The table and the stream cannot change at the same moment, so the stream may have more columns than the table. A column
-// is added to the stream first, and dropped from the table first. In between, entries get its default, or null.
+// is added to the stream first, and dropped from the table first. In between, entries get that column's default, or null.
 
 // A mapping says what becomes of each column of the stream.
 type mapping struct {
@@ -91,8 +91,8 @@ func mapColumns(table shape, stream string, targets []column) (m mapping, err er
 }
 
 // errNoTarget returns the error for a table column that the stream lacks. It suggests a rename if the stream has an
-// unused column that c fits. If the table's column was renamed, adding c would also restart the relay, but readers of
-// the former name would silently get nulls.
+// unused column that c fits. If the table's column was renamed, adding c to the stream would also let the relay run
+// again, but readers of the former name would silently get nulls.
 func (m mapping) errNoTarget(table, stream string, c column) *problem {
 	p := &problem{text: fmt.Sprintf("table %s has column %q, which stream %q lacks", table, c.Name, stream)}
 	add := fmt.Sprintf("ALTER STREAM %s ADD COLUMN %s %s", quote.Name(stream), quote.Name(c.Name), c.streamType())

@@ -65,8 +65,9 @@ func (m *metrics) serve(listener net.Listener, o *options) (stop func()) {
 	}
 }
 
-// watch polls the table for waiting rows. It returns after any failure, which the relay also gets and reports. Waiting
-// rows keep ageing meanwhile. watch also returns when the relay has reconnected, perhaps to another server.
+// watch polls the table for waiting rows. It returns silently after any failure, since the relay runs into the same
+// failure and reports it. The reported age of the waiting rows keeps growing meanwhile. watch also returns when the
+// relay has reconnected, perhaps to another server.
 func (m *metrics) watch(ctx context.Context, timeout time.Duration) {
 	watched := m.watched.Load()
 	if watched == nil {

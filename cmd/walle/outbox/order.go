@@ -17,7 +17,7 @@ import (
 //     DEFAULT, it is up to the clients, and the sequence must count by one: with larger steps, each process of
 //     Hibernate or Entity Framework reserves a block of ids.
 //  2. The sequence ascends, in all sessions together and across a crash.
-//  3. Nobody has set the sequence back, or forced an id with COPY or OVERRIDING SYSTEM VALUE. The catalog does not show
+//  3. The sequence was not set back, and no id was forced with COPY or OVERRIDING SYSTEM VALUE. The catalog does not show
 //     these, so the relay looks for their traces: a stray id, which the sequence has not issued, or a repeated one.
 
 // identityFrom finds the columns of table $1 that satisfy rule 1, with their sequences.
@@ -90,8 +90,9 @@ func (t *table) findStray(ctx context.Context, recorded *int64) (stray *int64, e
 	return stray, err
 }
 
-// checkIDs checks rule 3, in the transaction that has read a batch. It records a stray id in the state table. Otherwise
-// the sequence would pass that id, and a restarted relay would go on in the wrong order.
+// checkIDs checks rule 3, in the transaction that has read a batch. It records a stray id in the state table, because
+// the id stops looking stray once the sequence has passed it. Without the record, a restarted relay would then go on in
+// the wrong order.
 func (t *table) checkIDs(ctx context.Context, rows []byte, recorded *int64) error {
 	stray, err := t.findStray(ctx, recorded)
 	if err != nil {

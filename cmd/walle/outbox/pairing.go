@@ -6,7 +6,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/internal/client"
 )
 
-// The first start pairs a table with a stream, and so does --accept. These checks come before either side is changed.
+// The first start pairs a table with a stream, and so does --accept. The checks in this file come before either side is
+// changed.
 
 // admit refuses a first start on a non-empty table, which may be a mistake. Nothing distinguishes an outbox with
 // waiting rows from a business table, or from an outbox whose rows another program has already sent and marked.

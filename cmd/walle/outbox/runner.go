@@ -34,8 +34,8 @@ const (
 	maxFailures = 5 // consecutive failures after which --drain, --accept and --dry-run give up
 	warnEvery   = 10 * time.Second
 
-	// While an old snapshot is open, a poll of an empty table reads all its dead rows. So the pause between polls is
-	// pausePerPoll times the duration of a poll.
+	// While an old snapshot is open, a poll of an empty table reads all its dead rows, and can be slow. To limit the
+	// load, the pause between polls is pausePerPoll times the duration of a poll, up to maxPause.
 	pausePerPoll = 4
 	maxPause     = 5 * time.Second
 )
@@ -162,7 +162,7 @@ func (r *runner) moveRows(ctx context.Context, rel relay.Relay, t *table, s *str
 	if err := t.match(s); err != nil {
 		return err
 	}
-	if t.sendsID != sentID { // the id may be renamed before the first batch
+	if t.sendsID != sentID { // save it now: the stream's id column may be renamed before the first batch
 		if err := t.saveSendsID(state); err != nil {
 			return err
 		}

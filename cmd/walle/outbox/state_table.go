@@ -132,9 +132,10 @@ WHERE o.oid = to_regclass($1) AND s.oid = to_regclass($2) AND pg_get_userbyid(s.
 // shareState lets the roles that can dump the outbox dump the state table too, and returns them. They learn nothing
 // new, since a batch has only rows of the outbox.
 //
-// It also gives up REFERENCES, which the relay never needs. pg_dump omits an owner's privileges unless they differ
-// from the default, so the relay would otherwise have none after pg_restore --no-owner. The missing privilege also
-// records that the table was shared, so the relay does not undo an operator's later REVOKE.
+// shareState also revokes the relay's own REFERENCES privilege, which it never needs. pg_dump writes an owner's
+// privileges only if they differ from the default. Without the revocation, the relay's role would have no privileges
+// after pg_restore --no-owner. The missing privilege also records that the table was shared, so the relay does not undo
+// an operator's later REVOKE.
 func (t *table) shareState() (roles string, err error) {
 	err = t.transact(func(ctx context.Context) error {
 		if err := t.conn.QueryRow(ctx, dumpersQuery, t.name, t.state).Scan(&roles); err != nil || roles == "" {

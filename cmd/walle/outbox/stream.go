@@ -82,7 +82,8 @@ func (s *stream) describe() error {
 	})
 }
 
-// create creates the stream with the table's columns. They take nulls, so that the table's constraints can be relaxed.
+// create creates the stream with the table's columns. The stream's columns allow nulls, so that the table's NOT NULL
+// constraints can be dropped later.
 func (s *stream) create(table shape, key string) error {
 	if err := table.checkNames(); err != nil {
 		return err
@@ -200,8 +201,8 @@ func scanMark(entry int64, row pgx.Row) (relay.Mark, error) {
 	return relay.Mark{Entry: entry, Term: term, Time: appended.UnixMicro()}, err
 }
 
-// Stage implements relay.Stream. It reads the mark from the transaction's own last row. The node then commits with
-// that term and time, or not at all.
+// Stage implements relay.Stream. It reads the relay.Mark (id, term and time) from the transaction's own last row. The
+// node then commits with that term and time, or not at all.
 func (s *stream) Stage(after int64, batch relay.Batch) (mark relay.Mark, err error) {
 	input, last := numbered(batch.Rows, after)
 	err = s.do(context.Background(), func(ctx context.Context) error {

@@ -183,8 +183,9 @@ func (t *table) Peek() (batch relay.Batch, err error) {
 	return batch, err
 }
 
-// beginUnchanged begins a transaction in which the table is as this session knows it. It also checks the state, because
-// behind a pooler an idle relay would not otherwise notice that the database was restored. It returns the recorded stray id.
+// beginUnchanged begins a transaction in which the table is as this session knows it. It also checks that the state is
+// unchanged, because behind a pooler an idle relay would not otherwise notice that the database was restored. It returns the
+// out-of-order id that checkIDs has recorded, if any.
 func (t *table) beginUnchanged(ctx context.Context) (stray *int64, err error) {
 	if err := beginWith(ctx, t.conn, beginSQL(t.timeout)+"; "+t.lockSQL(), t.name, t.columns); err != nil {
 		return nil, err

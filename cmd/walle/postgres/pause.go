@@ -52,7 +52,8 @@ func resume(ctx context.Context, d database) error {
 	}
 }
 
-// unpin ends a pause of failovers. Doing so needs the claim, so unpin asks the primary if there is one.
+// unpin ends a pause of failovers. Doing so needs the stream's claim. If the claim is held, unpin asks the primary to
+// end the pause.
 func unpin(ctx context.Context, d database) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()

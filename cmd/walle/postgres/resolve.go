@@ -80,8 +80,8 @@ func useDirectory(cmd *cobra.Command, c *walle.Client, in *instance.Instance, cf
 	return err
 }
 
-// offerChoices adds to a conflict's error the two commands that resolve it. Each command includes those flags of the
-// supervisor that it needs.
+// offerChoices adds to a conflict's error the two commands that resolve it. Each command repeats the flags of this
+// walle postgres that it needs.
 func offerChoices(cmd *cobra.Command, stream string, err error) error {
 	if _, ok := errors.AsType[supervisor.Conflict](err); !ok {
 		return err

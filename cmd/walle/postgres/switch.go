@@ -49,7 +49,7 @@ func switchOver(ctx context.Context, d database, to string, emptyUnlogged bool) 
 	if err != nil || successor.Name == primary.Name {
 		return primary, err
 	}
-	// Ask the successor again, since its last report may be out of date in either direction.
+	// Ask the successor whether it is ready. It may have become ready, or stopped being ready, since its last report.
 	if _, err := d.roster.Ask(ctx, successor, roster.Request{Action: roster.Check, EmptyUnlogged: emptyUnlogged}); err != nil {
 		return primary, fmt.Errorf("the standby could not take over: %w", err)
 	}

@@ -36,9 +36,10 @@ var inBinary = []int16{pgtype.BinaryFormatCode}
 
 func bigint(value []byte) int64 { return int64(binary.BigEndian.Uint64(value)) }
 
-// stage begins a transaction, and inserts rows. In a shared stream it also asks for the values of the columns that the
-// rows omit, because another program's entry may differ only in those. That can fail if a column was renamed, or
-// changed its type between two INSERTs, so stage then tries again.
+// stage begins a transaction, and inserts rows. In a shared stream, an unanswered COMMIT is resolved by searching for
+// the rows' values. So the INSERTs return all columns, even those that the rows omit, since another program's entry may
+// differ only in those. That RETURNING fails if a column was renamed, or changed its type between two INSERTs. stage
+// then reads the columns again, and retries once.
 func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
 	g, err := w.stageOnce(ctx, rows)
 	if code := client.Code(err); code != "42703" && code != "0A000" {

@@ -51,7 +51,7 @@ func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, erro
 	return t, err
 }
 
-// findVersion adds the column version for a table with the option key, because pg_attribute omits that column.
+// findVersion adds the column "version" if the table has the option "key", because pg_attribute omits that column.
 func (t *target) findVersion(ctx context.Context, conn *pgx.Conn) error {
 	const query = "SELECT count(key) = count(key_constraint) FROM walle.streams WHERE name = $1"
 	if err := conn.QueryRow(ctx, query, t.name).Scan(&t.unversioned); err != nil || t.unversioned {

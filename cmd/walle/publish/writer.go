@@ -28,7 +28,7 @@ type writer struct {
 func newWriter(ctx context.Context, cfg *pgx.ConnConfig, name string, wait time.Duration, warn func(string)) (*writer, error) {
 	w := &writer{claimant: appender.Claimant{Name: "walle append"}, wait: wait, done: receipt{Stream: name}}
 	w.Config, w.Stream.Name = cfg.Copy(), name
-	w.Transient = []string{"40001", "55000"} // the term has risen, or the node has ended the claim. A fenced writer stops
+	w.Transient = []string{"40001", "55000"} // a new term has begun, or the node ended the claim. A fenced writer stops
 	w.Warn = func(err error) {
 		// Drop the HINT, which would tell the user to do what the writer is already doing.
 		cause, _, _ := strings.Cut(client.Explain(err).Error(), "\n")

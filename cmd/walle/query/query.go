@@ -65,8 +65,8 @@ func Run(ctx context.Context, session *client.Mover, statements []Statement, in 
 	return nil
 }
 
-// mayFollow matches every statement that may contain a tail. Such a statement is not retried, because the tail would
-// then begin later and skip the entries in between.
+// mayFollow matches every statement that may contain a tail. Such a statement is not retried, because a tail that
+// starts at the stream's end would skip the entries appended between the two attempts.
 var mayFollow = regexp.MustCompile(`(?i)\btail\b`)
 
 // exchange is one Query message and its answers.

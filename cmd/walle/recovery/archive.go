@@ -10,10 +10,10 @@ import (
 	"github.com/walle-log/walle/pgfront/admin"
 )
 
-// Every node saves a new archive location before that location is used, so only a snapshot of a disk can have missed
-// one. Usually the recovery finds a note about the move at the former location. But the cluster may have been unable
-// to write there, or may have had no archive before. Then nothing shows the move, and the operator has to name the
-// location with --archive.
+// Every node saves a new archive location before that location is used, so only a data directory from a disk snapshot
+// can lack a location. Usually the recovery finds a note about the move at the former location. But the cluster may
+// have been unable to write there, or may have had no archive before. Then nothing shows the move, and the operator has
+// to name the location with --archive.
 
 // laterArchives returns the locations of --archive.
 func (r *recovery) laterArchives() (later []state.Location, _ error) {

@@ -46,9 +46,10 @@ func (r *recovery) findLost() (lost []replication.NodeID, err error) {
 	return lost, nil
 }
 
-// checkCopies returns an error if another remaining node may have a newer catalog (R4). Members of the system stream
-// have all changes, while other nodes only save the catalog soon after a change. A node of an older release may have
-// replicas and no catalog at all. checkCopies ignores the copies on the nodes that are passed to it.
+// checkCopies returns an error if another remaining node may have a newer catalog (R4). Members of the system stream,
+// which stores the catalog, have all changes, while other nodes only save the catalog soon after a change. A node of an
+// older release may have replicas and no catalog at all. The parameter useless lists the nodes whose copies do not
+// count, because they are lost or have missed a recovery.
 func (r *recovery) checkCopies(useless []replication.NodeID) error {
 	if r.catalog.System().Has(r.self.ID) {
 		return nil
@@ -67,7 +68,7 @@ func (r *recovery) checkCopies(useless []replication.NodeID) error {
 	return err
 }
 
-// outdated returns those of the kept nodes that have missed a recovery which this node has followed.
+// outdated returns the nodes of --keep that have missed an earlier recovery which this node's catalog includes.
 func (r *recovery) outdated(kept []keptNode) (ids []replication.NodeID) {
 	for _, n := range kept {
 		if n.followed < r.catalog.System().Recovered {
@@ -77,7 +78,7 @@ func (r *recovery) outdated(kept []keptNode) (ids []replication.NodeID) {
 	return ids
 }
 
-// findJoined returns those of the kept nodes that the catalog does not know (R5).
+// findJoined returns the nodes of --keep that the catalog does not know (R5).
 func (r *recovery) findJoined(kept []keptNode, lost []replication.NodeID) (joined []state.Node, err error) {
 	for _, n := range kept {
 		namesake, taken := r.catalog.Node(n.Name)

@@ -14,7 +14,8 @@ import (
 // The recovered catalog may be old, and a node that has joined since may have the only copy of a stream. So the
 // operator names the other remaining nodes with --keep.
 
-// keepFlag returns the value of --keep for this node. It includes the last recovery that the node has followed.
+// keepFlag returns the value of --keep for this node. The value includes the number of the last recovery that this
+// node's catalog has applied.
 func (r *recovery) keepFlag() string {
 	identity := fmt.Sprintf("%016x", uint64(r.self.ID))
 	if followed := r.catalog.System().Recovered; followed > 0 {

@@ -16,7 +16,7 @@ import (
 // clustersDiffer is the problem of hosts that belong to several clusters.
 const clustersDiffer health.Problem = "clusters_differ"
 
-// inquiry is one question to all hosts at once.
+// inquiry asks all hosts for the cluster's health concurrently, and collects their answers.
 type inquiry struct {
 	began   time.Time
 	answers chan answer // with room for all
@@ -64,8 +64,8 @@ func (q *inquiry) complete(ctx context.Context, r *report) {
 	r.compare(q.got)
 }
 
-// compare adds a finding if the hosts belong to several clusters. Each of them may be well, but a client that lists these
-// hosts uses whichever answers first.
+// compare adds a finding if the hosts belong to several clusters. Each cluster may be healthy, but a client that lists
+// these hosts uses whichever answers first.
 func (r *report) compare(answers []answer) {
 	hosts := make(map[string][]string) // by cluster
 	for _, a := range answers {

@@ -29,7 +29,8 @@ func readLosses(ctx context.Context, cfg *pgx.ConnConfig) ([]survival.Loss, erro
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[survival.Loss])
 }
 
-// survivalLines returns the last part of the report. If that needs more lines than are left, it only says where to look.
+// survivalLines returns the last part of the report. If the summary needs more lines than the parameter left allows, or
+// came too late, the result only refers to walle.survival.
 func (r report) survivalLines(left int) []string {
 	if r.Survival == nil && !r.survivalLate {
 		return nil

@@ -13,7 +13,8 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
-// alteration is what walle stream alter changes. It either sets or resets, so that one statement does all or nothing.
+// alteration is what walle stream alter changes. It either sets options or resets them, never both, so that a single
+// statement makes the whole change atomically.
 type alteration struct {
 	set   Options
 	reset []string
@@ -72,8 +73,8 @@ func SetOrReset(set Options, reset []string) string {
 	return "RESET (" + strings.Join(names, ", ") + ")"
 }
 
-// confirmRetention asks for confirmation before a retention limit is set. It asks even for an empty stream, so that a
-// script which lacks --yes fails in its first test.
+// confirmRetention asks for confirmation before a retention limit is set. It asks even for an empty stream. A script
+// that lacks --yes then fails when it is first tested, and not only once the stream has entries.
 func (a *alteration) confirmRetention(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	var limits []string
 	for _, o := range a.set {

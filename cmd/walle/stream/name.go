@@ -28,7 +28,8 @@ func OneName(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// Missing lets the node say why walle.streams does not list a stream: it does not exist, or the role has no privilege.
+// Missing returns the error for a stream that walle.streams does not list. It queries the stream, so that the node's
+// own error tells whether the stream does not exist or the role has no privilege.
 func Missing(ctx context.Context, conn *pgx.Conn, name string) error {
 	if _, err := conn.Exec(ctx, "SELECT FROM "+SQL(name)+" LIMIT 0"); err != nil {
 		return err

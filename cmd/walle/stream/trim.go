@@ -87,7 +87,8 @@ func (t *trimming) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 		fmt.Sprintf("trimmed %s from %s, which now begins at id %d", countEntries(count), quote.Word(name), to))
 }
 
-// explainHeld adds a hint to an error about a consumer's hold. The hint is phrased in terms of this command.
+// explainHeld handles the error that a consumer with the option hold still needs the entries. It replaces the node's
+// hint by one that names this command's flags.
 func explainHeld(err error) error {
 	if held, ok := errors.AsType[*pgconn.PgError](err); ok && held.Code == "55006" {
 		held.Hint = "Give --to at most that entry. To delete held entries anyway, add --force."

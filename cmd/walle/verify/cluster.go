@@ -20,8 +20,9 @@ import (
 const (
 	// pieceEntries is how many entries are verified at a time.
 	pieceEntries = 1 << 16
-	// runBorder aligns the runs of entries that replicas report. A run ends at every multiple of runBorder, so that
-	// the chains of different replicas can be compared there.
+	// A replica reports its entries in ranges, called runs. Each run comes with a chain: a checksum of all entries up
+	// to the run's end. A run ends at every multiple of runBorder, so that the chains of different replicas can be
+	// compared there.
 	runBorder = 1 << 12
 	// commitTimeout is how long to wait until a member knows that the entries are
 	// committed.

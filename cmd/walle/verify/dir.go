@@ -80,8 +80,8 @@ func verifyDir(ctx context.Context, o options, r *report) (err error) {
 	return v.run(ctx, streams)
 }
 
-// readNames reads the names of streams from the catalog. If that finds damage, it is
-// reported when the system stream is checked.
+// readNames reads the names of streams from the catalog. Damage in the catalog is only mentioned here. It becomes a
+// finding when the catalog's own stream is checked.
 func (v *dirVerifier) readNames() {
 	founders, err := server.Founders(v.store)
 	if err != nil {

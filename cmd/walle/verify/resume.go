@@ -18,7 +18,7 @@ import (
 // progress is the progress of a run over a data directory, as it is saved in a file.
 type progress struct {
 	Node    replication.NodeID   `json:"node"`
-	Mark    incarnation.Mark     `json:"mark"`    // rises when the node runs
+	Mark    incarnation.Mark     `json:"mark"`    // a counter that rises as the node syncs; it shows whether the node has run since
 	Asked   []string             `json:"only"`    // --stream
 	Began   time.Time            `json:"began"`   // start of the first run
 	Through replication.StreamID `json:"through"` // this stream and all lower ones are done
@@ -59,7 +59,7 @@ func loadProgress(o options, s *store.Store) (st *progress, resumed bool, err er
 	return old, true, nil
 }
 
-// save writes the state, unless it was written a moment ago.
+// save writes the progress to its file. Unless now is set, it does nothing within saveEvery of the last write.
 func (s *progress) save(now bool) error {
 	if !now && time.Since(s.saved) < saveEvery {
 		return nil

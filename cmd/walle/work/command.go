@@ -1,7 +1,8 @@
 // Package work is the command walle work, which runs a program for each entry of a consumer with workers.
 //
 // Client.Work receives, renews and acknowledges. This package turns an entry into the program's input (input.go), and
-// the program's end into a result (program.go). The guard of walle lead runs the programs.
+// the program's end into a result (program.go). The programs run under the guard process of package lead (see
+// lead.Crew).
 //
 // To test it: go test ./cmd/walle
 package work

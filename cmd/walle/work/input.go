@@ -89,9 +89,9 @@ func (in *input) checkForm(ctx context.Context, conn *pgx.Conn, name string, dec
 	return nil
 }
 
-// renumberLocked adapts the expected column numbers to those of the first entry. A connection pool may drop the
-// settings with which Work logs in. A table's column numbers then leave out its hidden columns, unlike those that
-// describe saw.
+// renumberLocked adapts the expected column numbers to those of the first entry. The method describe has numbered a
+// table's columns as those of a stream, after the system columns. Work asks for the same numbering by a setting at
+// login, but a connection pooler may drop that setting. The numbers in the entries are then lower by in.ids.
 func (in *input) renumberLocked(declared []pgconn.FieldDescription) {
 	isRenumbered := func(c pgconn.FieldDescription) bool {
 		c.TableAttributeNumber += in.ids

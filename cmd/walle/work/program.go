@@ -30,8 +30,8 @@ type program struct {
 func (p program) serve(ctx context.Context, c *walle.Client) error {
 	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	// A job may have caused the guard to be killed for lack of memory. So report no result, as if the worker itself
-	// had died.
+	// If the guard process that runs the jobs dies, a job may be the cause, for example by exhausting the memory. So
+	// report no result, and let the entries time out as if the worker itself had died.
 	abandon := func() { stop(lead.ErrNoGuard); c.Close() }
 	go func() { <-p.crew.Gone(); abandon() }()
 	return c.Work(serving, p.consumer, p.work, func(ctx context.Context, e walle.Entry) error {

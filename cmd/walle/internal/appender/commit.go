@@ -30,7 +30,7 @@ func (a *Appender) Begin() *pgconn.Batch {
 	return b
 }
 
-// Commit appends the batch. An error leaves the outcome unknown, unless it is a refusal.
+// Commit appends the batch. An error leaves the outcome unknown, unless IsRefusal is true for it.
 func (a *Appender) Commit(ctx context.Context) error {
 	tag, err := a.Conn.Exec(ctx, "COMMIT")
 	if err == nil && tag.String() != "COMMIT" {
@@ -77,9 +77,9 @@ type Span struct {
 // A Counter returns how many entries in a span have the span's term, and how many are trimmed.
 type Counter func(context.Context, Span) (found, trimmed int64, err error)
 
-// Has reports whether a claimed stream contains the batch that an earlier session tried to commit. The new claim has
-// fenced that session. A term has only one writer, so the term distinguishes the batch from any other entries with the
-// same ids.
+// Has reports whether a claimed stream contains the batch that an earlier session tried to commit. The claim of the
+// current session has fenced the earlier session, so the batch cannot arrive later. A term has only one writer, so the
+// term distinguishes the batch from any other entries with the same ids.
 func (s Stream) Has(ctx context.Context, batch Span, count Counter) (bool, error) {
 	switch {
 	case s.Tail < batch.Last:

@@ -12,8 +12,8 @@ import (
 
 // In a shared stream, each session appends under a random writer name. After a COMMIT without an answer, the next
 // session runs SETTLE STREAM for that name, so that the rows can no longer arrive. It then searches the newer entries
-// for the rows' values. Matching entries may come from another program, unless the stream allows those values only
-// once.
+// for the rows' values. A match proves that the rows were appended only if the stream allows those values just once.
+// Otherwise another program may have appended the same values.
 
 // Writer is the name under which a session appends. It is empty unless the stream is shared.
 type Writer string

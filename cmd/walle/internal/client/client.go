@@ -79,8 +79,8 @@ func ForWriter(cfg *pgx.ConnConfig) *pgx.ConnConfig {
 }
 
 // ConnectTo connects to the node at addr, an address from walle.nodes, with the other settings of cfg. It ignores the
-// database of cfg. The database may be a name under which another cluster relays to this one, and the node would not
-// know that name.
+// database of cfg. That database name may be known only to another cluster, which relays the session to the cluster of
+// this node.
 func ConnectTo(ctx context.Context, cfg *pgx.ConnConfig, addr string) (*pgx.Conn, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

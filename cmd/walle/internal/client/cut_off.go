@@ -10,8 +10,8 @@ import (
 
 // A node that is cut off from its cluster serves no stream, and its system relations are outdated. But operators
 // inspect and recover a cluster on its last survivor. So the commands use such a node, but only if no other host is
-// suitable. They do so even with target_session_attrs=read-write, which would skip the node, because operators copy
-// the address from their applications.
+// suitable. Operators often copy an application's address, with a target_session_attrs=read-write that would skip such
+// a node. The commands therefore ignore that parameter for a node that is cut off.
 
 // isCutOff reports whether the node was cut off when a session began. Only such a node omits in_hot_standby.
 func isCutOff(conn *pgconn.PgConn) bool { return conn.ParameterStatus("in_hot_standby") == "" }

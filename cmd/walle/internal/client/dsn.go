@@ -40,7 +40,7 @@ var (
 // parseDSN parses a URL or keyword=value pairs as libpq does, or a URL without its scheme, such as host:port.
 func parseDSN(dsn string) (parameters, error) {
 	p, err := parseAnyForm(dsn)
-	// Use the addresses as names, so that no default host replaces them.
+	// If only hostaddr is given, use it as the host too, so that the default host does not apply.
 	if p["hostaddr"] != "" && p.get("host")+p.get("service") == "" {
 		p["host"] = p["hostaddr"]
 	}

@@ -26,12 +26,12 @@ func NewMover(ctx context.Context, cfg *pgx.ConnConfig, warn func(string)) (*Mov
 // End closes the present session, even if ctx has ended.
 func (m *Mover) End(ctx context.Context) { _ = m.Close(context.WithoutCancel(ctx)) }
 
-// maxRepeats limits how often Do calls work again after 40001.
+// maxRepeats limits how often Do calls work again after SerializationFailure.
 const maxRepeats = 3
 
-// Do calls work, and retries after the two errors which guarantee that a statement had no effect. After 40001 it
-// retries in the same session, and after 57P03 once on each other node. So work must not rely on the state of its
-// session, and everything before its last statement must be safe to repeat.
+// Do calls work, and retries after the two errors which guarantee that a statement had no effect. After
+// SerializationFailure it retries in the same session, and after CannotConnectNow once on each other node. So work must
+// not rely on the state of its session, and everything before its last statement must be safe to repeat.
 func (m *Mover) Do(ctx context.Context, work func() error) error {
 	others := m.cfg
 	for repeats := 0; ; {

@@ -18,8 +18,8 @@ var psqlDefaults = map[string]string{
 	"PGCONNECT_TIMEOUT": strconv.Itoa(int(Timeout.Seconds())), // libpq would wait for a frozen host for ever
 }
 
-// PsqlConfig is Config with the defaults of Psql, so that both reach the same node as the same role. The notices
-// that are warnings go to warning.
+// PsqlConfig is Config with the defaults of Psql, so that both reach the same node as the same role. Notices of
+// severity WARNING go to the function warning, and all others to the function notice.
 func (f Flags) PsqlConfig(notice, warning func(string)) (*pgx.ConnConfig, error) {
 	defaults := parameters{}
 	for _, keyword := range []string{"host", "port", "user", "dbname"} {

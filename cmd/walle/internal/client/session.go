@@ -76,7 +76,7 @@ type Resumption struct {
 
 const warnEvery = 10 * time.Second
 
-// Resume runs r. If the first connection fails, Resume fails at once. The error includes its DETAIL and HINT.
+// Resume runs r. If the first session cannot be opened, Resume fails at once. The error includes its DETAIL and HINT.
 func (f Flags) Resume(ctx context.Context, r Resumption) error {
 	cfg, err := f.Config(once(r.Warn))
 	if err != nil {

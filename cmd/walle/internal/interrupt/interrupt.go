@@ -9,7 +9,8 @@
 //
 // A service manager signals one process after the other, so the signal may even be sent after the end of the input.
 //
-// The command would store the cut-off line. So a command that stores its input reads it through Reader.
+// If walle took this for the real end of its input, it would store the cut-off line. So a command that stores its input
+// reads it through Reader.
 //
 // To test it: go test ./cmd/walle/internal/interrupt
 package interrupt

@@ -7,7 +7,7 @@ import (
 
 const (
 	gutter     = "  "
-	minWrapped = 24 // a narrower column of wrapped text is harder to read than a record
+	minWrapped = 24 // a narrower column of wrapped text is harder to read than a line for each value
 )
 
 // layout formats the rows of a table.
@@ -17,7 +17,7 @@ type layout interface {
 }
 
 // layout chooses how to show columns whose values have these widths. It uses a grid if the columns fit, or if wrapping
-// the last column makes them fit. Otherwise it uses records.
+// the last column makes them fit. Otherwise it prints a line for each value (see the type records).
 func (p Printer) layout(columns []Column, widths []int) layout {
 	g := grid{p, columns, slices.Clone(widths)}
 	if p.Width == 0 || len(columns) == 0 {

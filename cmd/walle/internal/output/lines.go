@@ -12,7 +12,7 @@ const pipeAtom = 4096
 // killed command leave half a line.
 type LineBuffer struct{ *bufio.Writer }
 
-// NewLineBuffer returns a buffer, which the caller has to flush before it waits for more lines.
+// NewLineBuffer returns a buffer. The caller must flush the buffer before waiting for more lines.
 func NewLineBuffer(out io.Writer) LineBuffer { return LineBuffer{bufio.NewWriterSize(out, pipeAtom)} }
 
 // Write adds one line.

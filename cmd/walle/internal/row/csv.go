@@ -68,7 +68,8 @@ func appendQuoted(to []byte, prefix string, text []byte) []byte {
 }
 
 // NeedsApostrophe reports whether a spreadsheet would evaluate a text as a formula. It is also true for a formula that
-// already begins with apostrophes, so that a reader can always remove the first one.
+// already begins with apostrophes. That keeps the escaping reversible: a reader can always remove the first apostrophe
+// before a formula.
 func NeedsApostrophe(text string) bool {
 	visible := strings.TrimLeftFunc(strings.TrimLeft(text, "'"), func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsGraphic(r) })
 	first, _ := utf8.DecodeRuneInString(visible)

@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// One query tests at most batchRows rows. It ends early with the row at which their size reaches batchBytes.
+// One query tests at most batchRows rows. A batch ends earlier if its values reach batchBytes.
 const (
 	batchRows  = 500
 	batchBytes = 1 << 20

@@ -13,7 +13,8 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// maxRow is the size of the largest entry. The stream needs fewer bytes for a row than COPY does.
+// maxRow is the size of the largest entry. A row takes fewer bytes in the stream than in COPY's format, so a row within
+// this limit always fits.
 const maxRow = 16 << 20
 
 // Converter converts one file into rows.
@@ -150,7 +151,7 @@ func (p *pass) run(source Source, yield func(row []byte) bool) error {
 				err = fmt.Errorf("object %d, %w", p.record, err)
 			}
 		}
-		if err == nil && !p.surveying && !p.surveyed { // a row of a pipe cannot wait for later ones
+		if err == nil && !p.surveying && !p.surveyed { // without a survey, no later line can resolve an ambiguity
 			err = p.file.checkDoubts()
 		}
 		if err != nil {

@@ -43,8 +43,8 @@ func yearFirst(text string) bool { return leadingDigits(text) == 4 && len(text) 
 var (
 	// relativeDate matches the words whose meaning would change when a load is resumed.
 	relativeDate = regexp.MustCompile(`(?i)\b(now|today|tomorrow|yesterday)\b`)
-	// namedMonth matches 15-Jan-24 and Jan 15, 24. The year is last, unless an option or another value shows that it
-	// is first. That is only a convention, so it is not used to decide the order of other dates.
+	// namedMonth matches 15-Jan-24 and Jan 15, 24. The year is last, unless an option or another value shows that it is
+	// first. Reading the year last is only a convention, so such a value is no evidence for the order of other dates.
 	namedMonth = regexp.MustCompile(`(?i)^(\d\d?[-/. ]*[a-z]{3,9}|[a-z]{3,9}[-/. ]*\d\d?)[-/., ]+\d\d\b`)
 	// bareNumber matches numbers that PostgreSQL would split into a year, a month and a day, although they may not be
 	// dates.

@@ -110,7 +110,7 @@ func afterClosingQuote(text string) (rest string, found bool) {
 	return "", false
 }
 
-// withSingleQuotes undoes the doubling of all quotes in a text.
+// withSingleQuotes replaces each "" in a text by one ".
 func withSingleQuotes(text string) string {
 	if !strings.Contains(text, `"`) {
 		return text

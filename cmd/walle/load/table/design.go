@@ -35,7 +35,7 @@ type sketch struct {
 	field    string
 	key      string    // the field's last name in JSON
 	seenIn   int       // the number of the last record with the field
-	typ      datum.OID // 0 before the first value. Numbers are numeric until the end
+	typ      datum.OID // 0 before the first value. Numbers have type numeric here; Columns may narrow it to bigint
 	possible Notations // the notations that fit all numbers so far
 	inexact  Notations // the notations in which some number is not a bigint
 	typed    bool      // some value has a type other than text
@@ -261,7 +261,7 @@ func (d *Designer) typeOf(s *sketch, c cell) datum.OID {
 	return cmp.Or(d.calendar.dateType(text), datum.TextOID)
 }
 
-// codeShape matches leading zeros, a plus sign, groups that are set apart like those of a telephone number, a last
+// codeShape matches leading zeros, a plus sign, groups that are set apart like those of a telephone number, a trailing
 // separator as in "1.", and codes such as 12E34.
 var codeShape = regexp.MustCompile(`^[-\x{2212}]?0\d|^\+|^\d+( \d+)+$|[.,]$|^\d+[eE]\d+$`)
 

@@ -29,7 +29,7 @@ func unescape(text string) (string, error) {
 // escaping collects evidence on whether the backslashes in a tab-separated file are escapes. COPY writes a line feed
 // as \n, but in other programs' output these two characters are literal, as in C:\new.
 type escaping struct {
-	first   error // the doubt about the first value that may have escapes
+	first   error // the error to report for the first value that may have escapes
 	literal bool  // some value has a backslash that COPY would not have written
 }
 

@@ -12,7 +12,8 @@ import (
 // headerSearch is how many lines are searched for the header.
 const headerSearch = 50
 
-// A sample ends a few records after it has reached sampleBytes, since it takes many times the memory of its text.
+// The sample of records that is searched for the header ends largeRecords records after its text has reached
+// sampleBytes. The limit is needed because split records take many times the memory of their text.
 const (
 	sampleBytes  = 256 << 10
 	largeRecords = 5
@@ -326,7 +327,8 @@ func isPadded(cells []cell) bool {
 		!slices.ContainsFunc(cells[1:], func(c cell) bool { return !c.quoted && !strings.HasPrefix(c.text, " ") })
 }
 
-// sample returns the first records and their usual number of fields, for the delimiter with which most of them agree.
+// sample returns the first records and their usual number of fields, using the delimiter that gives the most records
+// the same number of fields.
 func (f *file) sample(skip int) (best []candidate, width int) {
 	most := 0
 	for _, d := range f.delimiters() {

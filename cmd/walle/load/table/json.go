@@ -41,8 +41,8 @@ func (f *file) nextLine() (record, error) {
 	return record{l.number, f.cells}, nil
 }
 
-// isNullString reports whether a JSON member is a string that --null names. An empty string never is, because --null
-// with an empty word only says that \N is text.
+// isNullString reports whether a JSON member is a string that --null names. An empty string never counts as null,
+// because --null with an empty argument only says that \N is ordinary text.
 func (f *file) isNullString(m row.Member) bool {
 	if f.Null == nil || !m.IsString() {
 		return false

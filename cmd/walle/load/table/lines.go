@@ -13,7 +13,7 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// maxRecord limits the text of a row. An entry has at most 16 MiB, but escapes take more.
+// maxRecord limits the text of a row. An entry has at most 16 MiB, but escapes can make its text longer.
 const maxRecord = 64 << 20
 
 const byteOrderMark = "\ufeff"
@@ -168,8 +168,9 @@ func (r *lineReader) decode(data []byte) ([]byte, error) {
 	return r.encoding.Decode(data)
 }
 
-// checkEncoding refuses a file with a declared encoding if too many of its non-ASCII lines are valid UTF-8. In a
-// single-byte encoding that rarely happens by chance, but a few Chinese or Korean characters can be valid UTF-8.
+// checkEncoding refuses a file with a declared encoding if too many of its non-ASCII lines are valid UTF-8. Text in a
+// single-byte encoding is rarely valid UTF-8 by chance. A short line of Chinese or Korean can be, so a multi-byte
+// encoding gets more tolerance.
 func (r *lineReader) checkEncoding() error {
 	switch {
 	case r.encoding == nil, 10*r.validUTF8 <= r.otherBytes:

@@ -92,8 +92,8 @@ func nameKey(name string) string {
 	return cmp.Or(strings.ReplaceAll(columnName(name), "_", ""), name)
 }
 
-// affixes returns the signs before and after a field's name. They tell "_id" from "id", whereas "userId" is only
-// another spelling of "user_id".
+// affixes returns the punctuation at the start and at the end of a field's name. It distinguishes "_id" from "id",
+// whereas "userId" is only another spelling of "user_id".
 func affixes(field string) [2]string {
 	field = strings.TrimSpace(field)
 	isSign := func(r rune) bool { return !unicode.In(r, unicode.Letter, unicode.Number, unicode.Mark) }

@@ -120,8 +120,8 @@ func (p *pass) mayBeNoNumber(text string) bool {
 // assume decides the notation of a column whose own values are ambiguous.
 //
 // First, the other columns decide if they all agree. A column whose own notation is a guess does not count. Other
-// columns also cannot turn a possible fraction into thousands, because files with decimal commas in their prices often
-// have points in their coordinates.
+// columns also cannot make the point in a value such as 1.234 a thousands separator, unless this column has integers.
+// Files with decimal commas in their prices often have decimal points in their coordinates.
 //
 // Failing that, a point is a decimal point in JSON and in comma-separated files, unless the column has integers or
 // another column's guess contradicts it.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// order tracks the ids of the records so far that are exported entries.
+// order tracks the entry_id of records that were exported from a stream, to detect an export that runs backwards.
 type order struct {
 	last   uint64 // the id of the last such record
 	begins bool   // the last record is the first one, or its id is lower than the previous id
@@ -13,8 +13,8 @@ type order struct {
 }
 
 // checkOrder checks the order of entries that were exported from a stream. Appending them newest first would reverse
-// every history, which cannot be undone. A single drop in the ids is allowed, since the entries of another stream may
-// begin there.
+// every history, which cannot be undone. A drop in the ids is allowed after at least two ascending ones, since the
+// entries of another stream may begin there.
 func (f *file) checkOrder(r record) error {
 	named := func(name string) int { return slices.IndexFunc(r.cells, func(c cell) bool { return c.name == name }) }
 	at := named("entry_id")

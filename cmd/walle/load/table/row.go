@@ -6,8 +6,9 @@ import (
 	"math"
 )
 
-// A row is a row of COPY's binary format: the number of values, and each with its length, or -1 for null. Values at
-// its end that equal their defaults are left out. So a line gives the same row after ADD COLUMN, and a load can resume.
+// A converted row has COPY's binary format: the number of values, and then each value after its length, which is -1 for
+// null. Trailing values that equal their defaults are left out. So a line gives the same row after ADD COLUMN, and a
+// load can resume.
 
 const nullLength = math.MaxUint32
 

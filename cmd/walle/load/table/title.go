@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// checkGuessedHeader refuses a header that was chosen for its width, if the lines above it could be the real header
-// and the first rows. Comments above it are harmless. Otherwise either the layout must show that those lines are a
-// title, or the rows below must show that this record is a header.
+// checkGuessedHeader refuses a header that was chosen for its width, if the lines above it could be the real header and
+// the first rows. Comment lines above the header are harmless. For any other lines, either the layout must show that
+// they are a title, or the rows below must show that the chosen record is a header.
 func (f *file) checkGuessedHeader(above []candidate, header candidate, rest []candidate) error {
 	titles := slices.DeleteFunc(slices.Clone(above), func(c candidate) bool {
 		return filled(c.cells) == 0 || isComment(c.cells)

@@ -6,8 +6,8 @@ import (
 )
 
 // A delimiter inside an unquoted value shifts the later values into the next columns. If the last value is empty, the
-// only sign of that is a blank extra field. Some programs end every row with a delimiter, so such a field alone is not
-// an error.
+// only sign of that is a blank extra field. Some programs end every row with a delimiter, so a blank extra field is not
+// in itself an error.
 
 // widths describes the rows of a delimited file so far.
 type widths struct {

@@ -16,9 +16,9 @@
 //	purge      removes deleted bytes from the node's files; it starts later than the others, after the indexes
 //	remote     finds the nodes of other clusters, to which clients are relayed
 //
-// Every node runs every job, and no job waits for another. They are connected by the phase of a stream
-// (state.Desc.Phase; package catalog/state has the picture): recovery takes a stream from Recovering to Backfilling, and
-// the mover handles all other phases. So a recovery ends like any change of members.
+// Every node runs every job, and no job waits for another. Jobs hand work over through the phase of a stream
+// (state.Desc.Phase; package catalog/state has the picture): recovery takes a stream from Recovering to Backfilling,
+// and the mover handles all other phases. So a recovery ends like any change of members.
 //
 // Three rules hold for all jobs:
 //

@@ -42,9 +42,9 @@ func (e *Engine) readFrom(id replication.StreamID, config replication.Configurat
 	return nodes
 }
 
-// localCopy returns the copy on this node that a read may use, and its key in the storage. Usually that is the
-// replica. A former member's copy will do too, since the entries that it knows to be committed really are. But that
-// copy shows no later entries or trims, so a Local read does not use it.
+// localCopy returns the copy on this node that a read may use, and its key in the storage. Usually that is the replica.
+// A former member may also use the copy that it has set aside, because committed entries never change. But that copy
+// shows no later entries or trims, so a Local read uses it only if req.Aside is set.
 func (e *Engine) localCopy(req ReadRequest) (p *node.Progress, key replication.StreamID, ok bool) {
 	if req.Aside {
 		c, ok := newestOf(e.node.Aside(req.Stream))

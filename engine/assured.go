@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// Assured is like Valid, but returns only the time that also holds if a majority of the members is lost and the stream
-// is recovered. After a recovery, a claim waits for the time given by the parameter bound, and each survivor waits for
-// the lease that it has granted. So a lease that is longer than bound counts in full only if every member has granted
+// Assured is like Valid, but its result holds even if a majority of the members is lost and the stream is recovered.
+//
+// After a recovery, a new claim waits for the duration bound, and for the leases that the survivors have granted. Any
+// member may be the only survivor. So a lease that is longer than bound counts in full only if every member has granted
 // it.
 func (c *Claim) Assured(bound time.Duration) time.Duration {
 	s := c.writer.Status()

@@ -32,7 +32,8 @@ func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config rep
 	case forgotten && e.Ends.catalog().IsDropped(id):
 		return b, noStream("read", id)
 	}
-	// Only a majority can tell whether the stream is empty, or whether the entry that this node has forgotten still exists.
+	// Either all known entries are trimmed, or a recovery has made this node forget an acknowledged entry. In both
+	// cases only a majority can tell where the stream ends.
 	point, err := e.ReadPoint(ctx, id, config)
 	b.Commit = max(b.Commit, point)
 	return b, err
@@ -114,8 +115,8 @@ func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config rep
 	return Bounds{First: archived.First, Commit: max(b.Commit, archived.Last.ID)}, err
 }
 
-// beginRead tells the local replica that it has a reader. If the writer has delayed a commit because the replica had
-// no readers, beginRead waits for that commit.
+// beginRead tells the local replica that it has a reader. A writer may delay the news of a commit to a replica that has
+// no readers. If such news is outstanding, beginRead waits for it.
 func (e *Engine) beginRead(ctx context.Context, id replication.StreamID) {
 	p, hosted := e.node.Progress(id)
 	if !hosted {
@@ -148,8 +149,7 @@ func (e *Engine) LastMissing(id replication.StreamID) replication.EntryID {
 	return 0
 }
 
-// WaitCommit waits until this node knows that an entry with an id greater than the parameter after is committed, and
-// returns the commit.
+// WaitCommit waits until this node knows of a commit greater than after, and returns that commit.
 func (e *Engine) WaitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID) (replication.EntryID, error) {
 	return e.waitCommit(ctx, id, config, after, func() bool { return false })
 }
@@ -168,8 +168,8 @@ func (e *Engine) WatchCommit(ctx context.Context, id replication.StreamID, confi
 	}
 }
 
-// awaitCommitted waits until this node learns of the commit of an entry that is known to be committed. It fails if no
-// member that knows of the commit answers in time. See waitCommit for the parameter needless.
+// awaitCommitted is for an entry that the caller knows to be committed. It waits until a replica knows that too, so
+// that the entry can be read. It fails if no such replica answers in time. It stops waiting once needless returns true.
 func (e *Engine) awaitCommitted(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, entry replication.EntryID, needless func() bool,
 ) (replication.EntryID, error) {
@@ -194,8 +194,8 @@ func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config
 		}
 		e.statuses(ctx, id, config, false, lateAfter)
 	}
-	// A replica that no writer reaches learns nothing, and it may take a new claim to find the commit. So also ask a
-	// majority, at growing intervals.
+	// A replica that no writer reaches learns of no commits. If the writer has died, the commit may even stay unknown
+	// until the next claim. So also ask a majority, at growing intervals.
 	delay := backoff.Delay{Min: freshFor, Max: maxAskInterval}
 	for {
 		b, err := e.waitReplica(ctx, id, config, after, delay.Next())

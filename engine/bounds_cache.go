@@ -28,18 +28,18 @@ import (
 //     tells C about those entries.
 //   - C's link or disk cannot keep up with the writer. So even a commit that is advancing on C may be far behind.
 //
-// So even a Recent read first asks a majority, as ReadPoint does. It asks after the node's start, after a link to
-// another node came up or went down, and when the last question is older than freshFor.
+// So even a Recent read first asks a majority for their state (a question), as ReadPoint does. It asks after the node's
+// start, after a link to another node came up or went down, and when the last question is older than freshFor.
 //
-// The read need not ask while a claim of this node has a valid lease. No other claim can have served since, and
-// Bounds waits for everything that was acknowledged to this claim. A claim with a token (an attempt) gives no such
-// guarantee, because its successor does not wait for the lease.
+// The read need not ask while a claim of this node has a valid lease. No other claim can have served since, and Bounds
+// waits for everything that was acknowledged to this claim. A claim with a token gives no such guarantee, because a
+// later claim with the same token does not wait for the lease.
 //
-// A read also asks after a trim. The news of a trim may overtake that of earlier appends, and those appends may hold
-// a summary of the trimmed entries.
+// A read also asks after a trim. The news of a trim may overtake that of earlier appends, and those appends may hold a
+// summary that replaces the trimmed entries. A read that saw only the trim would find neither.
 //
-// A replica on a full disk gets no new entries, and cannot follow trims of such entries. On that node every read
-// asks.
+// A replica on a full disk gets no new entries, and cannot follow a trim of entries that it lacks. On that node every
+// read asks.
 type boundsCache struct {
 	bounds Bounds // the highest values that this node has heard of
 	// trimmed is the highest first entry that is known to be durable on a majority: see Search.confirmTrim.
@@ -234,7 +234,7 @@ func (e *Engine) markStale(id replication.StreamID) {
 }
 
 // ReadPoint returns an entry id that is at or above everything that was acknowledged on any node when the call began.
-// This node knows that entry to be committed. So a Read that starts afterwards is linearizable.
+// By the time it returns, this node knows that entry to be committed. So a Read that starts afterwards is linearizable.
 //
 // An acknowledged entry is durable on a majority. So ReadPoint takes the highest entry
 // that a majority may have. When a writer has just died, that entry may be above the

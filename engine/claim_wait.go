@@ -14,8 +14,8 @@ func (c *Claim) timeoutOf(req AppendRequest) time.Duration {
 }
 
 // awaitRoom returns when an append may try again to enter the node's window of entries in flight. It fails after
-// timeout if the claim's own entries are stuck. It needs no timeout for the entries of other streams, which either
-// advance or soon stop counting against the window.
+// timeout if the claim's own entries are stuck. If entries of other streams fill the window, the timeout is no error,
+// because those entries either advance or soon stop counting against the window.
 func (c *Claim) awaitRoom(ctx context.Context, timeout time.Duration) error {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -12,7 +12,7 @@ type Ending uint8
 
 const (
 	EndedHere        Ending = iota // this node has ended the claim while its lease was valid
-	EndedBySuccessor               // its program has made a later attempt
+	EndedBySuccessor               // the same program has claimed again with its token
 	EndedByForce                   // another claim has fenced it while its lease was valid
 	EndedByRecovery                // the stream was recovered after the lease had lapsed
 	EndedUnrenewed                 // the lease has lapsed, and its holder had not asked for a renewal

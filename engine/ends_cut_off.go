@@ -9,8 +9,8 @@ import (
 // another node. Meanwhile the node keeps asking in the background, for as long as the stream has readers. So reads
 // succeed again as soon as a majority is back.
 
-// isCutOff reports whether the node is asking the members in the background, and no majority has answered yet. The
-// call counts as a read, and so keeps that asking going.
+// isCutOff reports whether the node is asking the members in the background, and no majority has answered yet. The call
+// counts as a read of the stream, so the background questions continue.
 func (s *Ends) isCutOff(id replication.StreamID) bool {
 	e := s.engine
 	e.mu.Lock()
@@ -24,8 +24,8 @@ func (s *Ends) isCutOff(id replication.StreamID) bool {
 	return true
 }
 
-// errCutOff is the error of a Fresh search that has given up on a majority. This node has read the stream before, so its
-// replica can serve a Recent read.
+// errCutOff is the error of a Fresh search that has given up on a majority. A search gives up only if this node has
+// read the stream before. So if the node has a replica, the hint suggests a Recent read.
 func (q *Search) errCutOff() error {
 	err := &Error{Op: "read", Stream: q.target.Stream, Kind: KindNoQuorum,
 		Detail: "This node cannot tell whether it has all acknowledged rows."}

@@ -10,22 +10,24 @@ import (
 type ownLease struct {
 	replication.Leased        // zero unless the lease is valid
 	claim              *Claim // nil if there is none
-	period             uint64 // the lease's Period
-	// The field informed says that this node cannot have missed a trim or a catalog change during a lapse of the
-	// lease. Either the claim began in this period, or a majority has answered a question in it.
+	period             uint64 // how often the lease has lapsed and become valid again
+	// The field informed says that this node cannot have missed a trim or a catalog change during a lapse of the lease.
+	// Either the lease has not lapsed since the claim began, or a majority has answered a question since the last
+	// lapse.
 	informed    bool
 	overdue     bool // the lease is long, and no majority has answered a question for informedFor
 	first, tail replication.EntryID
 	at          replication.Time
 }
 
-// informedFor is how long reads rely on a majority's answer, if the lease is longer than MaxLeaseWait. A TRIM or a
-// DROP stops waiting for an unreachable writer after MaxLeaseWait. By then, the writer's node must have stopped
-// serving reads without asking. A quarter is left for clock drift, as in a lease. A renewal of the lease does not
-// count as an answer, because it says nothing about the catalog.
+// informedFor is how long reads rely on a majority's answer, if the lease is longer than MaxLeaseWait. A TRIM or a DROP
+// stops waiting for an unreachable writer after MaxLeaseWait. By then, reads on the writer's node must be asking the
+// members again, or they would miss that change. A quarter of the time is left for clock drift, as in a lease. A
+// renewal of the lease does not count as an answer, because it says nothing about the catalog.
 const informedFor = MaxLeaseWait / 4 * 3
 
-// leaseOf describes this node's writer. The lease of an attempt does not count: its successor does not wait for it.
+// leaseOf describes this node's writer. The lease of a claim with a token does not count, because a later claim with
+// the same token does not wait for that lease.
 func (s *Ends) leaseOf(id replication.StreamID) ownLease {
 	e := s.engine
 	e.mu.Lock()

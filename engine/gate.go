@@ -11,10 +11,10 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// This file is the gate: it is the only place where a node deletes a copy of a stream, and tools/checks enforces
-// that. Each deletion has one of the three reasons of node.Reason. Entries are deleted for two more reasons. One is a
-// trim, which a replica follows only as far as it knows the entries to be committed (replication/trim.go). The other
-// is an eviction, after the archive has the entries.
+// This file is the gate: it is the only place where a node deletes a copy of a stream, and tools/checks enforces that.
+// Each deletion has one of the three reasons of node.Reason. Apart from whole copies, a node deletes a prefix of a log
+// for two reasons. One is a trim, which a replica follows only as far as it knows the entries to be committed
+// (replication/trim.go). The other is an eviction, after the archive has the entries.
 
 // Evict deletes the entries below req.First from the members. They must be archived, and so remain part of the
 // stream.
@@ -29,8 +29,9 @@ func (t *Tiers) Evict(ctx context.Context, req TrimRequest) error {
 // HostSurvivor is Replicas.Host for a survivor of a recovery. It gives up entries only once they are safe elsewhere.
 func (t *Tiers) HostSurvivor(id replication.StreamID, config replication.Configuration, join Join) error {
 	if join.Alone {
+		// node.RaiseTo starts the survivor's new log in configuration config.Recovered-1, so a repeated call does not
+		// void that log.
 		if err := t.engine.Replicas.Void(id, config.Recovered-1); err != nil {
-			// RaiseTo starts its log with that number.
 			return err
 		}
 	}
@@ -39,8 +40,9 @@ func (t *Tiers) HostSurvivor(id replication.StreamID, config replication.Configu
 
 var errStarting = errors.New("the node is still starting")
 
-// secure makes sure that no entry is lost when a survivor's frozen copy gives up its archived entries. The copy may
-// have the last intact ones. So it is kept, unless reading the archive now shows that it has the very same entries.
+// secure makes sure that no entry is lost when a survivor of a recovery deletes its entries up to join.GivenUp. The
+// archive should have those entries, but its objects may be damaged. So secure reads them back. Unless the archive has
+// the very same entries, it keeps the survivor's copy for an operator.
 func (t *Tiers) secure(id replication.StreamID, join Join) error {
 	e, last := t.engine, join.GivenUp
 	c, ok := e.node.Below(id, last)
@@ -129,10 +131,10 @@ func (rs *Replicas) Discard(id replication.StreamID, config replication.Configur
 	return true, rs.erase(id, []node.Copy{c}, node.ReasonDiscarded)
 }
 
-// waiveKeeping stops the attempts to keep c, if c is a survivor's frozen copy that secure could not read. It returns
-// the replica that was waiting for those attempts, or nil. That replica gives up the same entries as if c had been
-// kept, and continues with the remaining entries, which the stream may need. The caller holds the stream's lock in
-// Engine.Upkeep.
+// waiveKeeping stops the attempts of secure to save c, if c is a survivor's copy that cannot be read. It returns the
+// replica that was waiting to be hosted after those attempts, or nil. That replica deletes only the entries up to
+// Join.GivenUp, as it would have done after a successful save. It continues with the remaining entries, which the
+// stream may need. The caller holds the stream's lock in Engine.Upkeep.
 func (rs *Replicas) waiveKeeping(c node.Copy) *hosting {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -212,9 +214,9 @@ func (rs *Replicas) membersHold(ctx context.Context, c node.Copy, s Successors) 
 	if c.Log.Tail == nil {
 		return true, nil
 	}
-	// A tail holds entries that were in doubt when a replica cut them off. Their ids were already committed then.
-	// Unless the stream was recovered since, the members or the archive have the committed entries, and any entry of
-	// the tail that differs was never committed.
+	// A tail is a copy of entries that a replica has truncated without knowing whether they were committed. At that
+	// time, the stream had already committed entries with those ids. Unless the stream was recovered since, the members
+	// or the archive have the committed entries, and any entry of the tail that differs was never committed.
 	if c.IsTail() && c.Log.State.Config.Number >= s.Config.Recovered && c.Log.Tail.ID <= s.Point {
 		err := rs.engine.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, c.Log.Tail.ID, replication.Position{})
 		return err == nil, err

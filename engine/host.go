@@ -20,8 +20,8 @@ type Replicas struct {
 	moves  sync.WaitGroup // the goroutines that move copies out of a replica's place
 
 	mu sync.Mutex
-	// vacating holds the streams for which a copy is being moved out of the replica's place. The value is the replica
-	// to host afterwards, or nil.
+	// vacating holds the streams for which a copy is being moved away from the storage key that the replica needs
+	// (vacate.go). The value is the replica to host afterwards, or nil.
 	vacating map[replication.StreamID]*hosting
 }
 
@@ -140,8 +140,8 @@ func (rs *Replicas) Void(id replication.StreamID, number replication.ConfigNumbe
 }
 
 // stopInTurn runs a change that stops a stream's replica. If the disk hangs, it may return before the change's writes
-// are done, but never before the replica has stopped. After a recovery, no read may find entries there that the
-// stream has lost.
+// are done, but never before the replica has stopped. Otherwise a read after a recovery could still find entries in
+// that replica that the stream has lost.
 func (rs *Replicas) stopInTurn(id replication.StreamID, stopped func() bool, stop func() error) error {
 	if err := rs.engine.Upkeep.DoAtLeast(id, stop, stopped); err != nil {
 		return rs.engine.failure("leave", id, err)

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Configure tells the engine the newest configuration of a stream whose members change. From then on
-// all questions, reads and new claims use it, whichever configuration their callers know. A claim
-// that serves is moved by MoveClaim.
+// Configure tells the engine the newest configuration of a stream whose members change. From then on all questions,
+// reads and new claims use it, whichever configuration their callers know. An existing writer keeps its configuration
+// until MoveClaim is called.
 func (e *Engine) Configure(id replication.StreamID, config replication.Configuration) error {
 	e.noteConfig(id, config)
 	e.moveSuperseded(id)
@@ -96,8 +96,8 @@ func (e *Engine) MoveClaim(id replication.StreamID) {
 	}
 }
 
-// moveSuperseded passes the newest configuration to the claims that a newer claim has replaced. Only the members can
-// tell such a claim that it is fenced, and all the members that it knows may have left.
+// moveSuperseded passes the newest configuration to the claims that a newer claim has replaced. Such a claim learns
+// only from a member that it is fenced, and all members of its old configuration may have left.
 func (e *Engine) moveSuperseded(id replication.StreamID) {
 	e.mu.Lock()
 	claims, config := slices.Clone(e.superseded[id]), e.moved[id]

@@ -12,8 +12,9 @@ import (
 // that stream.
 func (e *Engine) OnUnknown(refresh func(context.Context)) { e.refreshConfigs.Store(&refresh) }
 
-// SystemMoved signals that a member of the system stream has refused a question, and has a newer configuration. This node
-// cannot read that configuration from the stream, so it has to ask other nodes.
+// SystemMoved signals that a node has refused a request for the system stream, which holds the catalog, and knows a
+// newer configuration of that stream. This node would normally learn the new members by reading the system stream, but
+// it cannot read the stream without knowing them. So it has to ask other nodes.
 func (e *Engine) SystemMoved() <-chan struct{} { return e.systemMoved }
 
 // noteRefusal signals SystemMoved if a member of the system stream has refused with a newer configuration.

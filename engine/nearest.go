@@ -9,10 +9,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A read that needs another node asks the nearest member, because traffic from another region is slow and costs
-// money. But then all reads of this node depend on that one member. The writer's majority does not need the member,
-// so it may hang, or stay far behind, for ever. So a member that is preferred for its nearness has to keep up. The
-// table lists how it can fail, the remedy, and the function that applies it:
+// A read that needs another node asks the nearest member, because traffic from another region is slow and costs money.
+// But then all reads of this node depend on that one member. The writer can commit without that member, so the member
+// may hang, or stay far behind, for ever. So a member that is preferred for its nearness has to keep up. The table
+// lists how it can fail, the remedy, and the function that applies it:
 //
 //	it does not tell the bounds    the next member is asked too, and the first answer counts     askFirst
 //	it does not send a page        the scan goes on with the next member                         fromFirst
@@ -97,9 +97,10 @@ func (q boundsQuestion) askFirst(ctx context.Context, members []replication.Node
 	}
 }
 
-// headStart returns how long to wait for the nearest member before the next one is asked too. A follower with
-// frequent heartbeats interrupts every question before lateAfter has passed. So some time after an interruption, one
-// question goes to both members at once.
+// headStart returns how long to wait for the nearest member before the next one is asked too. A read that follows the
+// stream interrupts its question for each heartbeat to its client. With frequent heartbeats, lateAfter never passes,
+// and the next member would never be asked. So some time after an interruption, one question goes to both members at
+// once.
 func (q boundsQuestion) headStart() time.Duration {
 	e := q.engine
 	e.mu.Lock()

@@ -98,7 +98,8 @@ func (p *page) shelve() {
 	}
 }
 
-// hasRoom reports whether the page may take another entry. To grow beyond firstPageBytes, the page needs a Loan.
+// hasRoom reports whether the page may take another entry. To grow beyond firstPageBytes, the page needs a grant of
+// memory (read_memory.go).
 func (p *page) hasRoom() bool {
 	size := p.Size()
 	return size < firstPageBytes || (size < p.bytes && p.memory.admitsAhead(2*p.limit))

@@ -75,7 +75,7 @@ const firstReport = 200 * time.Millisecond
 
 type wonKey struct{}
 
-// reportWon tells a context of WithLockTimeout that its claim serves.
+// reportWon tells a context of WithLockTimeout that its claim has succeeded.
 func reportWon(ctx context.Context) {
 	if won, ok := ctx.Value(wonKey{}).(*atomic.Bool); ok {
 		won.Store(true)

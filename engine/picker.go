@@ -12,9 +12,9 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Picker reads scattered entries of this node's replica, from the cache of packs or with one iterator of the store.
-// It is a fast path that never returns an error. It simply stops before an entry that is large, trimmed, damaged or
-// not on this node. The caller reads that entry with a Scanner, which can ask a member or the archive, and reports
+// Picker reads scattered entries of this node's replica, from a cache (package packcache) or with one iterator of the
+// store. It is a fast path that never returns an error. It simply stops before an entry that is large, trimmed, damaged
+// or not on this node. The caller reads that entry with a Scanner, which can ask a member or the archive, and reports
 // what is wrong. One goroutine uses a Picker.
 type Picker struct {
 	engine   *Engine
@@ -106,8 +106,8 @@ type pickSource struct {
 	engine  *Engine
 	edition node.Edition
 	run     node.ScanRequest // the committed entries of the pick that the replica holds, up to its first gap
-	// cacheable is the range of entries that cannot change within this edition. It is empty for a replica with gaps,
-	// which will soon have another edition.
+	// cacheable is the range of entries that may be cached under this edition, which identifies a version of the
+	// replica's committed entries. It is empty for a replica with gaps, which will soon have another edition.
 	cacheable Bounds
 
 	scan    node.Scanner        // nil until an entry is not cached

@@ -23,9 +23,9 @@ type Pin struct {
 	Config replication.Configuration
 	End
 
-	// Torn says that the bounds may show a trim but miss the appends before it, which may hold a summary of the
-	// trimmed entries. The node has heard of that trim, but no majority has answered since. Only reads with an
-	// explicit lower bound are correct then.
+	// Torn says that the bounds may show a trim but miss the appends before it. Those appends may hold a summary that
+	// replaces the trimmed entries. A pin is torn if the node has heard of the trim, no majority has answered since,
+	// and the trimmed entries are erased. Only reads with an explicit lower bound are correct then.
 	Torn bool
 
 	history *readHistory // nil if it does not matter
@@ -115,8 +115,7 @@ func (ps *Pins) Fix(p *Pin, end End) {
 }
 
 // Known returns what earlier questions to a majority prove about a pin, as two wall-clock times. The pin shows no trim
-// that was made after the first of these times. It shows all appends and trims that were acknowledged before the
-// second.
+// that was made after the time trimmed. It shows all appends and trims that were acknowledged before the time complete.
 func (ps *Pins) Known(p *Pin) (trimmed, complete int64) {
 	e := ps.engine
 	e.mu.Lock()
@@ -148,13 +147,14 @@ func (ps *Pins) Take(ctx context.Context, req ReadRequest) (p *Pin, err error) {
 	return p, err
 }
 
-// ForPeer returns a pin for entries that another node has pinned. That node checks their history.
+// ForPeer returns a pin for entries that another node has pinned. That node checks that the stream was not recovered
+// meanwhile.
 func (ps *Pins) ForPeer(id replication.StreamID, from, to replication.EntryID) *Pin {
 	return &Pin{Stream: id, End: End{Bounds: Bounds{First: from, Commit: to}}}
 }
 
-// Oldest returns the lowest entry of a stream that is still readable on this node. That is the first hidden entry,
-// unless nothing is hidden or the parameter first is lower, in which case Oldest returns that parameter.
+// Oldest returns the lowest entry of a stream that is still readable on this node. It returns first, or a lower id if
+// the node still keeps trimmed entries (package grace).
 func (ps *Pins) Oldest(id replication.StreamID, first replication.EntryID) replication.EntryID {
 	if from, _, ok := ps.grace.MaybeHidden(id); ok {
 		return min(from, first)

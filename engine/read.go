@@ -258,9 +258,9 @@ func (s *scanner) nextReplicated(ctx context.Context) (*replication.Entry, error
 	}
 }
 
-// bypassesCache reports whether the next entries should stay out of the block cache. A scan that has filled the cache
-// would only evict its own beginning, so a repeated scan would find nothing there. Followers always use the cache,
-// since they share the newest blocks. Any goroutine may call bypassesCache.
+// bypassesCache reports whether the next entries should stay out of the block cache. Once a scan has read enough to
+// fill the cache, more entries would only evict the scan's own beginning, and a repeated scan would find nothing there.
+// Followers always use the cache, since they share the newest blocks. Any goroutine may call bypassesCache.
 func (s *scanner) bypassesCache() bool {
 	limit := int64(s.engine.cfg.CachedScanBytes)
 	return s.req.Once || (limit > 0 && !s.req.Follow && s.loaded.Load() >= limit)

@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// idleWait tracks a follower's wait for the next entry across interruptions.
+// idleWait tracks the wait of a follower (a read with Follow) for the next entry, across interruptions.
 //
 // A replica that the writer does not reach catches up only about every ten seconds. So WaitCommit asks a majority
 // after a second, and then at growing intervals. But a follower interrupts WaitCommit for each heartbeat, or at the

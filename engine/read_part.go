@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// partBytes is the intended size of a Part. It is larger than a page, because a part begins and ends in the
-	// middle of packs, whose entries then cost more to read. A part whose entries turn out to exceed maxPartBytes is
-	// not read.
+	// partBytes is the intended size of a Part. It is larger than a page. The store copies a whole pack of consecutive
+	// entries faster than a piece of one, and each part begins and ends in the middle of a pack. A part whose entries
+	// turn out to exceed maxPartBytes is not read.
 	partBytes    = 2 * maxPageBytes
 	maxPartBytes = 2 * partBytes
 	// minPartEntries keeps large entries out of parts, since the sizes of a few entries say little about the next

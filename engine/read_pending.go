@@ -6,9 +6,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// pendingRead is a follower's read from the archive, which continues while Next is interrupted. A follower interrupts
-// Next for each heartbeat. If the read started over each time, an archive that is slower than the heartbeats would
-// never return its entries, or its error.
+// pendingRead is a read from the archive that continues while Next is interrupted. A reader that follows a stream
+// interrupts Next for each heartbeat to its client. If the read started over each time, an archive that is slower than
+// the heartbeats would never return its entries, or its error.
 type pendingRead struct {
 	cancel  context.CancelFunc
 	done    chan struct{} // closed once entries or err is set

@@ -50,7 +50,7 @@ func (s *scanner) continues(e *replication.Entry) bool {
 	return s.last.ID == 0 || before.ID+1 != after.ID || before.Chain.Next(after.Sum) == after.Chain
 }
 
-// nextOfEither returns the entry at the cursor, whether it is kept or hidden.
+// nextOfEither returns the entry at the cursor, even if it was trimmed after the pin was taken.
 func (s *scanner) nextOfEither(ctx context.Context) (*replication.Entry, error) {
 	if s.isHidden() {
 		return s.nextHidden(ctx)

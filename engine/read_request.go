@@ -33,7 +33,7 @@ type ReadRequest struct {
 	// Aside makes a Local read use the copy that is set aside on this node, or the newest if there are several. Its
 	// entries may differ from the stream's.
 	Aside bool
-	// Once says that nobody is likely to read the entries again soon, as after a backup, so they are not cached.
+	// Once says that the entries are unlikely to be read again soon, as after a backup, so they are not cached.
 	Once bool
 	// Memory grants the memory for the pages of a client's read. Such a read also takes turns with other statements
 	// (package turn). Memory is nil for the node's own reads.
@@ -56,7 +56,8 @@ type Scanner interface {
 	// moves past them. It makes reading many entries cheaper. They are valid as long as
 	// Entry is.
 	Ahead() []replication.Entry
-	// Commit is the highest entry that was committed when the read began. It is valid before the first Next.
+	// Commit is the highest entry that was committed when the read began. With Follow, it rises as the read waits for
+	// later entries. It is valid before the first Next.
 	Commit() replication.EntryID
 	Err() error
 	Close() error

@@ -12,9 +12,9 @@ const reserver = "DROP or RENAME"
 // Reserve claims a stream only to keep writers away from it for a moment. The lease is short, in case this node
 // fails.
 //
-// With NoWait, the claim is marked as a node's own, so nobody sees it as the writer. With Force it is not marked so,
-// because the fenced writer's lease shows only through the claim that waits for it: see
-// replication.Statuses.FencedLease.
+// The claim is marked as internal, so that it is not reported as the stream's writer. A claim with Force is the
+// exception. The members report the lease of a fenced writer only through the claim that waits for that lease, so that
+// claim has to be visible: see replication.Statuses.FencedLease.
 func (e *Engine) Reserve(
 	ctx context.Context, id replication.StreamID, config replication.Configuration, mode Mode, elected func(),
 ) (*Claim, error) {

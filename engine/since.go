@@ -64,8 +64,8 @@ func (ps *Pins) TimeOf(ctx context.Context, p *Pin, id replication.EntryID) (int
 	return ps.engine.appendedAt(ctx, ReadRequest{Stream: p.Stream, Config: p.Config, Pin: p}, id)
 }
 
-// LastUntil returns the last pinned entry that was appended at or before wall, among the entries whose ids exceed the
-// parameter after. If there is none, it returns that parameter.
+// LastUntil returns the last pinned entry with an id > after that was appended at or before wall. If there is none, it
+// returns after.
 func (ps *Pins) LastUntil(ctx context.Context, p *Pin, after replication.EntryID, wall int64) (replication.EntryID, error) {
 	if after >= p.Commit {
 		return after, nil

@@ -51,9 +51,9 @@ func (t *takeovers) watch(ctx context.Context, req ClaimRequest) (_ context.Cont
 	}
 }
 
-// giveWay makes a retried claim wait until the node's own claim has finished. Waiting in line is not enough. A later
-// attempt may pass the line while the lease of the abandoned attempt is running, and would then leave another lease
-// behind.
+// giveWay makes a retried claim wait until the node's own claim has finished. Waiting in line is not enough. A retry
+// with the same token may overtake the waiting claims while the lease of the abandoned claim is running. If the retry
+// were abandoned too, it would leave another lease for the node's claim to wait for.
 func (t *takeovers) giveWay(ctx context.Context, req ClaimRequest) {
 	if done, runs := t.streams.Load(req.Stream); runs && req.Mode == Wait {
 		select {

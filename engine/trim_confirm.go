@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// confirmTrim returns once the trim that a search is about to show is durable on a majority. A node hears of a trim from
-// any single replica, and cannot tell whether that trim has succeeded. So its first read after each trim completes the
-// trim if necessary. Otherwise:
+// confirmTrim returns once the trim that a search is about to show to its reader is durable on a majority. A node hears
+// of a trim from any single replica, and cannot tell whether that trim has succeeded. So its first read after each trim
+// completes the trim if necessary. Otherwise:
 //
 //  1. B and C are down. A trim reaches only A, and fails.
 //  2. B returns. A read asks A and B, and shows the entries as trimmed.
@@ -81,9 +81,9 @@ func (s *Ends) awaitFirstReader(ctx context.Context, id replication.StreamID) (d
 // completeTrim spreads a trim that this node has heard of to a majority. If none of the members that answer has the
 // trim, the node forgets it instead.
 //
-// completeTrim deletes only entries that some replica, in an answer to this very call, reports as already deleted.
-// The node's own knowledge is not enough. It may come from a replica that a recovery has made void, and whose ids
-// belong to other entries now.
+// completeTrim deletes only entries that some replica, in an answer to this very call, reports as already deleted. The
+// node's own knowledge is not enough. It may come from a replica that a recovery has left out, and the stream may have
+// reused the trimmed ids for other entries since.
 func (e *Engine) completeTrim(ctx context.Context, t Target, first replication.EntryID) (ok bool, err error) {
 	req := TrimRequest{Stream: t.Stream, Config: t.Config, First: 1}
 	if kept, err := e.trimOnce(ctx, req, false, e.Patience.ForWrite(e.cfg.QuestionTimeout)); err != nil || kept >= first {

@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The place of a replica in the storage may be occupied by a copy: either a void copy, or a survivor's copy that has
-// to give up archived entries. To vacate the place takes as long as reading the copy, so it happens in the
-// background.
+// A replica's place is its key in the storage, which is the stream's id. After a recovery, an older copy of the stream
+// may occupy that place. It is either a void copy, which the recovery has left out, or a survivor's copy that has to
+// give up archived entries. Vacating the place takes as long as reading the copy, so it happens in the background.
 
 // afterMove reports whether a copy of a stream is being moved out of the replica's place. If so, it records the
 // parameter want as the replica to host afterwards. A nil value means that no replica is wanted.

@@ -74,7 +74,8 @@ func (l Limits) OldBefore(ctx context.Context, age time.Duration) time.Time {
 	return time.UnixMicro(l.spare(l.ExpiryTime(ctx).Add(-age).UnixMicro()))
 }
 
-// spare moves a cutoff back, so that it spares backdated entries: see clock.Clock.Spare.
+// spare moves a cutoff back, so that it spares entries that were dated too early during a jump of the clocks: see
+// clock.Clock.Spare.
 func (l Limits) spare(cutoff int64) int64 {
 	if c, ok := l.engine.cfg.Clock.(comparing); ok {
 		return c.Spare(cutoff)

@@ -23,7 +23,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Config configures an Archiver. All fields but Scale are required.
+// Config configures an Archiver. All fields but Scale are required. Archive may be nil if the cluster never has an
+// archive.
 type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
@@ -62,11 +63,13 @@ const (
 )
 
 // Archiver does one node's part of the archiving. It visits the streams of which the node is a member, checks that the
-// store is reachable, and on one node deletes the objects of trims and drops.
+// store is reachable, and deletes the objects of trimmed entries and dropped streams. Only one node of the cluster does
+// the deleting.
 //
 // For example, once a stream's oldest entries exceed local_retention, a visit uploads them, notes that in the catalog,
-// writes the stream's record, and only then evicts them. No member is elected for this work. Every step can be
-// repeated safely, so another member simply takes over when it sees no progress.
+// and writes the stream's record (its description in the archive). Only then does it evict the entries: it deletes them
+// from the members. No member is elected for this work. Every step can be repeated safely, so another member simply
+// takes over when it sees no progress.
 type Archiver struct {
 	cfg     Config
 	objects *memory
@@ -237,9 +240,9 @@ func (a *Archiver) newSchedule() *schedule {
 	}
 }
 
-// isDue reports whether this node should visit a stream now. Normally only the first connected member does. That
-// member may be unable to do the work, so the others also visit a stream that has not changed for a while. They keep
-// visiting as long as they find work.
+// isDue reports whether this node should visit a stream now. Normally only the first connected member does. That member
+// may be unable to do the work, so the other members also visit a stream whose archivedState has not changed for
+// standbyTicks. They keep visiting as long as they find work.
 func (a *Archiver) isDue(d state.Desc, plan *schedule) bool {
 	now := time.Now()
 	local, _ := a.cfg.Engine.Tiers.Local(d.ID)
@@ -256,8 +259,8 @@ func (a *Archiver) isDue(d state.Desc, plan *schedule) bool {
 	return now.Sub(plan.changed) >= standbyTicks*a.cfg.Tick
 }
 
-// isFirst reports whether this node is the first connected node in a list, after the list is rotated to spread the
-// work. The parameter turn is the number of places by which it is rotated.
+// isFirst reports whether this node is the first connected node in a list, after the list is rotated by turn places.
+// Callers pass a stream's id as turn to spread the streams over the nodes.
 func (a *Archiver) isFirst(nodes []replication.NodeID, turn uint64) bool {
 	turn %= uint64(len(nodes))
 	nodes = slices.Concat(nodes[turn:], nodes[:turn])

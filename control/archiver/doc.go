@@ -17,15 +17,16 @@
 //	leftovers.go deletes the objects of failed uploads
 //	strays.go    finds the unrecorded uploads of a history that was rolled back
 //	scrub.go     looks for missing and damaged objects, and writes them again while the members have their entries
-//	lost.go      goes on behind entries that an operator has abandoned
+//	lost.go      continues archiving after a range of lost entries that an operator has abandoned
 //	keeper.go    begins a timeline, and finds out what the cluster may do in the archive (A7, A8)
 //	sweep.go     one node deletes the objects of trims and drops (A3)
-//	shorten.go   and replaces an object that a trim splits by its remainder
+//	shorten.go   the same node replaces a partly trimmed object with a copy of the entries that are kept
 //
 // Some terms come from package archive. A stream's record is the file in the archive that describes the stream and the
 // range of its archived entries. To evict entries is to delete them from the members while they stay readable in the
 // archive. A timeline identifies one history of the cluster, and a rival is a copy of the cluster that uses the same
-// archive. A finding is a problem that the node reports to operators.
+// archive. A location of the archive is contested if a rival may have written to it. A finding is a problem that the
+// node reports to operators.
 //
 // To test it: go test ./control/archiver
 package archiver

@@ -14,8 +14,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// evict deletes archived entries from the members, whole objects at a time (A2). Checking the local limits needs
-// neither a majority nor an agreed clock, because evicted entries stay readable.
+// evict deletes archived entries from the members, whole objects at a time (A2). It checks the local limits without
+// asking a majority or waiting for an agreed clock. An early eviction does no harm, because the entries stay readable
+// in the archive.
 func (v *visit) evict(ctx context.Context) error {
 	st := v.stream
 	both := v.alsoLocal()
@@ -67,8 +68,9 @@ func (v *visit) alsoLocal() object.Span {
 	return v.firstRun(max(x.First, v.local.First), x.Last.ID)
 }
 
-// dueObjects returns the leading objects of m whose entries should be evicted. Objects from before a recovery are
-// always due, because the survivors may have gaps there that no replica can fill.
+// dueObjects returns the leading objects of m whose entries should be evicted. If all is true, the local limits do not
+// matter. Objects from before a recovery are always due, because the survivors may have gaps there that no replica can
+// fill.
 func (v *visit) dueObjects(ctx context.Context, m object.Manifest, all bool) (due object.Manifest, err error) {
 	limit, now := v.stream.Local, v.cfg.Engine.Limits.ExpiryTime(ctx)
 	var within replication.EntryID
@@ -86,8 +88,10 @@ func (v *visit) dueObjects(ctx context.Context, m object.Manifest, all bool) (du
 }
 
 // compareChain returns an error unless the last entry of an object has the same chain checksum as that entry on the
-// members. The chain covers all earlier entries too. An upload makes the same check, but after a recovery the catalog
-// may know the object only from a record.
+// members. The chain covers all earlier entries too.
+//
+// An upload makes the same check. But after a recovery, the catalog may have learned of the object from the stream's
+// record, and not from an upload of this cluster.
 func (v *visit) compareChain(ctx context.Context, n object.Name) error {
 	st := v.stream
 	scan, err := v.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: st.ID, Config: st.Config, From: n.Last, To: n.Last, NoData: true})

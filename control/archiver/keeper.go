@@ -78,8 +78,9 @@ func (k *keeper) report() {
 // beginTimeline gives the cluster a timeline of its own, unless another node knows that it already has one. An
 // unnecessary timeline does no harm.
 //
-// beginTimeline does not wait for the store. A clone of the cluster accepts appends while the store is unreachable,
-// and a later recovery of the clone must not follow the original's timeline.
+// beginTimeline does not wait for the store. A clone of the cluster accepts appends even while the store is
+// unreachable, and so its history departs from the original's. If the clone had no timeline of its own by then, a later
+// recovery of the clone would follow the original's timeline.
 func (a *Archiver) beginTimeline(ctx context.Context) {
 	o := a.cfg.Archive.Ownership
 	o.Learn(ctx)
@@ -106,8 +107,8 @@ func (a *Archiver) lacksTimeline(s *state.Snapshot) bool {
 	return !a.cfg.Archive.Ownership.HasTimeline(s.Archive()) && s.Archive().Current != 0 && s.MayBeginTimeline()
 }
 
-// advance raises the Reach of the current timeline, if necessary, so that a record with the given revision may be
-// written.
+// advance allows a record with the given revision to be written. If necessary, it raises the current timeline's Reach,
+// which is the highest revision that a record may have.
 func (a *Archiver) advance(ctx context.Context, s *state.Snapshot, revision uint64) error {
 	t := &s.Archive().Timelines
 	if t.Current() == 0 || revision <= t.Reach {

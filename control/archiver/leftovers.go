@@ -9,8 +9,8 @@ import (
 
 // A leftover is an object that an upload wrote before it failed. If the same node retries, it writes the same entries
 // under the same names, and nothing is left over. After a restart, or on another member, the retry may split the
-// entries differently, and the first objects would stay until a trim. So a visit notes every object that its uploads
-// write or see, and deletes those that other objects have replaced (A3).
+// entries differently, and the objects of the failed upload would stay until a trim. So a visit notes every object that
+// its uploads write or see, and deletes those that other objects have replaced (A3).
 
 // leftoversMax limits the objects that a node remembers for one stream. Further leftovers are deleted only when their
 // entries are trimmed.
@@ -27,7 +27,7 @@ func (v *visit) noteLeftovers(names ...object.Name) {
 }
 
 // removeLeftovers deletes each noted object whose entries are all in other objects, once the stream's record includes
-// those objects.
+// the other objects.
 func (v *visit) removeLeftovers(ctx context.Context) error {
 	st := v.stream
 	for i, n := range slices.Backward(v.plan.leftovers) {

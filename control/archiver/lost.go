@@ -10,9 +10,14 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A replica's log has no holes, but the archive may have some. So if the members have lost a range of entries, the
-// entries on both sides of it are archived and evicted at once. A replica cannot begin directly after the lost range,
-// since it lacks the chain checksum at that point. The range is therefore evicted together with the next object.
+// If all members have lost a range of entries, an operator can abandon that range (ABANDON ENTRIES). The archive can
+// skip an abandoned range, but a replica's log cannot: a replica can only drop a prefix of its log. To get rid of the
+// range, the members therefore have to evict it, and all entries before it. So those entries are archived and evicted
+// at once, whatever the local limits say.
+//
+// A replica needs the chain checksum of the entry just before its first one, and the replicas lack the checksum of the
+// range's last entry. So the eviction cannot stop at the end of the range. It also takes the first object after the
+// range, which is archived at once too.
 
 // firstRun returns the first run of the entries first..last that are not abandoned.
 func (v *visit) firstRun(first, last replication.EntryID) (s object.Span) {
@@ -27,7 +32,8 @@ func (v *visit) holdsUpLoss(s object.Span) bool {
 	return ok
 }
 
-// explainDamage adds a hint on how to proceed to an upload's error, if the members have lost an entry.
+// explainDamage returns the error of an upload. If the members have lost an entry, it adds a hint on how to abandon
+// that entry.
 func (v *visit) explainDamage(ctx context.Context, err error) error {
 	e, ok := errors.AsType[*engine.Error](err)
 	if !ok || e.Kind != engine.KindCorrupt || e.Entry <= v.stream.Extent().Last.ID {

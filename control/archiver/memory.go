@@ -21,8 +21,8 @@ func newMemory(objects int) *memory { return &memory{objects: semaphore.NewWeigh
 // the memory.
 //
 // Progress on that object also counts as progress for all waiting callers. Otherwise a visit could time out while it
-// waits, and lose the objects of its unfinished step. On a slow link, a backlog of many streams would never be
-// archived.
+// waits for memory, before the catalog has recorded the objects that the visit has already uploaded. On a slow link
+// with a backlog in many streams, that would happen again and again, and the backlog would never be archived.
 func (m *memory) hold(ctx context.Context) (held context.Context, release func(), _ error) {
 	m.waiting.Store(&ctx, nil)
 	defer m.waiting.Delete(&ctx)

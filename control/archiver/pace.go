@@ -75,9 +75,10 @@ func (v *visit) payer() payer {
 // pacedRecord writes the stream's record, unless the pacer defers that write. Each TRIM needs a new record, so without
 // pacing a role could cause any number of writes. A record for objects that this run has written is never deferred.
 //
-// The role's other streams could use up its whole allowance, while evictions and moves wait for this record. Also, a
-// restore fails if the record lacks a trim whose objects are already deleted. So each stream may write an occasional
-// record regardless of the pacer, well within archive_delete_after.
+// The role's other streams could use up its whole allowance, and so defer this record for ever. That would block the
+// stream's evictions and moves. It would also break restores: the objects of a trim are deleted after
+// archive_delete_after, and a restore fails if the record still includes them. So each stream may write an occasional
+// record regardless of the pacer, at an interval well below archive_delete_after.
 func (v *visit) pacedRecord(ctx context.Context) error {
 	if v.worked || v.isRecorded() {
 		return v.record(ctx)

@@ -72,7 +72,7 @@ func (v *visit) nextToScrub(ctx context.Context) (object.Span, error) {
 }
 
 // findDamage compares the catalog with the store's listing of the objects in the given span. It also reads the object
-// that contains the entry whose id is the parameter sample.
+// that contains the entry with the id sample.
 func (v *visit) findDamage(ctx context.Context, listed object.Span, sample replication.EntryID) error {
 	st := v.stream
 	m, suspects, err := v.cfg.Archive.Relist(ctx, st, listed)
@@ -125,8 +125,9 @@ func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.D
 	}
 	entries := object.Span{First: max(damage.First, v.alsoLocal().First), Last: damage.Last}
 	var names []object.Name
-	// After a fork, an object is trusted only if a later object links to it, so repair the whole range while writing
-	// is allowed. Without a fork, stop after one step so that uploads get a turn.
+	// If a copy of the cluster may have written to this location (Contested), an object is trusted only if a later
+	// object links to it. A partial repair would then be useless, so repair the whole range while writing is allowed.
+	// Otherwise stop after one step, so that uploads get a turn.
 	for rest := entries; names == nil || st.Contested && rest.First <= rest.Last && v.mayWrite(st) == nil; {
 		written, last, err := v.write(ctx, rest, rest.Last, prev, bySize)
 		if err != nil {

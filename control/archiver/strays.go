@@ -21,8 +21,9 @@ import (
 //  2. It is rolled back to the copies, and finds no rival.
 //  3. A restore follows the objects beyond the record, and returns entries that the stream does not have.
 //
-// So on each new timeline, a visit compares the objects after the archive's end with the stream. The original of a copy
-// may still be running, and take step 1 later. So the check is repeated, less and less often, and with each upload.
+// So on each new timeline, a visit compares the objects after the archive's end with the stream. If this cluster was
+// started from copied disks, the original cluster may still be running, and may upload a stray later. So the check is
+// repeated, less and less often, and with each upload.
 
 // strayCheck is the schedule of the search for strays, for one location and timeline.
 type strayCheck struct {

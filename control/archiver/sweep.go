@@ -105,7 +105,8 @@ func (w *sweeper) endMove(ctx context.Context, s *state.Snapshot, to state.Locat
 	return nil
 }
 
-// collect marks a stream as dropped, and deletes its objects once they are due.
+// collect deletes the objects of a trim or a drop (a state.Cut) once they are due. After a drop, it first marks the
+// stream as dropped in the archive.
 func (w *sweeper) collect(ctx context.Context, s *state.Snapshot, at state.Location, f archive.Folder, g state.Garbage) error {
 	if g.Latest.IsDrop() && w.marked[g.Stream] != g.Latest {
 		if err := w.markDropped(ctx, s, at, f); err != nil {
@@ -160,8 +161,8 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 		}
 		around = append(around, slices.DeleteFunc(listed.Names, func(n object.Name) bool { return cut.Below > n.Last })...)
 	}
-	// A full store cannot accept a remainder. That failure must not block a later cut, which frees space and covers
-	// these entries too.
+	// shorten has to write an object, so it fails if the store is full. If a later trim or drop of the stream is
+	// waiting, go on despite a failure. The sweep for that later cut frees space, and covers these entries too.
 	done, failed := w.shorten(ctx, at, f.Stream, cut, around)
 	if leftToLater := failed != nil && g.Latest != cut; !done && !leftToLater {
 		return failed

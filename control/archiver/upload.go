@@ -30,7 +30,7 @@ type attempt struct {
 // upload archives the next entries, if they are due.
 func (v *visit) upload(ctx context.Context) error {
 	st := v.stream
-	// Look for strays first, because an upload would move the end of the archive past the strays.
+	// Look for strays first, because an upload would move the end of the archive past them (strays.go).
 	if err := v.findStrays(ctx); err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (v *visit) write(
 	return names, last, v.awaitListed(ctx, st, names)
 }
 
-// before returns the Mark of entry id-1. The members must have entry id.
+// before returns the Mark of entry id-1, which describes that entry without its data. The members must have entry id.
 func (v *visit) before(ctx context.Context, id replication.EntryID) (engine.Mark, error) {
 	st := v.stream
 	if last := st.Extent().Last; last.ID+1 == id {

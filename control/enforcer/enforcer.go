@@ -26,8 +26,8 @@ type Enforcer struct {
 }
 
 const (
-	// retryAfter is the least pause before a retry. The catalog's writer makes the first attempt, but every node
-	// retries, because the catalog may have no writer, or its writer may not reach the stream's members.
+	// retryAfter is the least pause before a retry. The node that writes the catalog makes the first attempt, but every
+	// node retries, because the catalog may have no writer, or its writer may not reach the stream's members.
 	retryAfter = time.Second
 	// retriesAtOnce limits the retries of one node. When a region returns with hundreds of pending changes, every node
 	// would ask about all of them at once, and that would keep the region's nodes from catching up with the catalog.
@@ -70,8 +70,8 @@ func (e Enforcer) Run(ctx context.Context) {
 	}
 }
 
-// enforce retries until some node has completed the pending changes of a log, or ctx ends. A statement is waiting for
-// the first try of the catalog's writer, so that try does not queue behind the retries of other logs.
+// enforce retries until some node has completed the pending changes of a log, or ctx ends. On the node that writes the
+// catalog, the first try skips the queue of retries, because a statement is waiting for its result.
 func (e Enforcer) enforce(ctx context.Context, log replication.StreamID, retries *semaphore.Weighted) {
 	if e.Catalog.IsWriter() && e.try(ctx, log) {
 		return

@@ -15,7 +15,7 @@ import (
 
 const (
 	// stepsPerLease is how many steps of the slowest node must fit into a lease for the writer to survive a change of
-	// members. Package engine/step defines and measures a step.
+	// members. A step is a sync plus a round trip between nodes: see package engine/step.
 	stepsPerLease = 20
 	// slowFor is how long a slow step is remembered, since an overloaded machine is fast at times.
 	slowFor = 30 * time.Second

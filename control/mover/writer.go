@@ -12,8 +12,8 @@ import (
 
 const (
 	// stallTimeout is how long the writer may wait for new members, and also the interval between checks for a stall.
-	// A shorter timeout would be harmful, because a broken connection is restored within that time, and a revert could
-	// waste hours of copying.
+	// It leaves time to restore a broken connection. With a shorter timeout, one broken connection could cause a
+	// revert, and waste hours of copying.
 	stallTimeout = 250 * time.Millisecond
 	// answerTimeout is how long the new members then have to answer.
 	answerTimeout = 500 * time.Millisecond
@@ -128,9 +128,10 @@ func (m *Mover) waitsForLost(ctx context.Context, w *writer, config replication.
 	return newMembersLost(config, reports(m.cfg.Engine.Reports(ctx, w.id, config)).answered)
 }
 
-// majorityKnows reports whether a majority of the old and of the new members know a configuration. A writer that moved
-// to it earlier would stall. Once a majority has answered, the other members get a grace period, because a replica
-// accepts nothing from a writer whose configuration it does not know.
+// majorityKnows reports whether a majority of the old and of the new members know a configuration. A replica accepts
+// nothing from a writer whose configuration it does not know, so a writer that moved to the configuration earlier would
+// stall. Once a majority has answered, majorityKnows waits up to grace for the other members, so that they do not miss
+// appends.
 func (m *Mover) majorityKnows(ctx context.Context, config replication.Configuration, grace time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, m.turn())
 	defer cancel()

@@ -1,11 +1,13 @@
 // Package overdraft limits the appends that may pass a full disk or a quota.
 //
-// A program that trims its own log must first record why it may, for example with a reference to a checkpoint. If a full
-// log refused that entry too, it would stay full. So a session may mark an append as one that frees space. A node cannot
-// check that promise, so it lends the bytes, and counts them until they are trimmed.
+// A program that trims its own log must first append an entry that makes the trim safe, such as a reference to a
+// checkpoint. If a full log refused that entry too, the log would stay full. So a session may mark an append as one
+// that frees space. A node cannot check that a trim will follow, so it treats the append as a loan, and counts its
+// bytes until they are trimmed.
 //
-// Each node counts the appends of its own sessions, in memory. The disks do not depend on that count: replicas admit
-// these entries like any other entries in flight, and so still keep the last part of the reserve (replication/node).
+// Each node counts the appends of its own sessions, in memory. A wrong count cannot fill a disk. Replicas admit these
+// entries like any other entries in flight, and so still keep the last part of the disk's reserve free
+// (replication/node).
 //
 // To test it: go test ./control/overdraft
 package overdraft
@@ -21,7 +23,7 @@ import (
 
 const (
 	// perStream is the most that one stream may borrow. It has room for four of the Go client's largest checkpoint
-	// references, of which at most two remain after the trim that they allow.
+	// references. At most two of those remain after the client's trim.
 	perStream = 320 << 10
 	// perEntry is charged for each entry in addition to its data. It also bounds the size of the ledger.
 	perEntry = 1 << 10
@@ -46,7 +48,7 @@ func (l Loan) cost() int { return l.Bytes + l.Entries*perEntry }
 // Ledger has the open loans of a node. Any goroutine may call it.
 type Ledger struct {
 	Limit int // see NodeLimit
-	// Keeps reports whether a stream still exists, and has not trimmed an entry.
+	// Keeps reports whether a stream still exists, and still has the given entry.
 	Keeps func(replication.StreamID, replication.EntryID) bool
 
 	mu   sync.Mutex

@@ -30,13 +30,14 @@ const checksAtOnce = 16
 // entries are erased when their grace period ends, if the disk has room.
 var errHidden = errors.New("trimmed entries are kept for running statements")
 
-// briefGrace is an upper bound for how long trimmed entries stay hidden if the stream has no readers.
+// briefGrace is an upper bound for how long a node keeps trimmed entries (engine/grace) if the stream has no readers.
 const briefGrace = 15 * time.Second
 
 // awaitDeletions waits until the store has deleted everything that was trimmed or dropped before the call.
 //
-// A node that becomes a member again moves its void copy to another key. That may happen after the listing and before
-// the check of the old key, which then finds nothing. So the keys are listed again until there is no new copy.
+// A node that becomes a member again moves its void copy to another key. The move may happen after the keys are listed
+// and before the old key is checked. The check then finds nothing, and the new key is not in the list. So the keys are
+// listed again until there is no new copy.
 func (p *pass) awaitDeletions(ctx context.Context) error {
 	listed := make(map[replication.StreamID]bool)
 	for again := false; ; again = true {

@@ -9,8 +9,8 @@
 //
 // The rules:
 //
-//	P1  A purge deletes nothing that a reader or an operator could still get. It waits for hidden entries (engine/grace),
-//	    and leaves copies that are set aside, damaged files and parked entries alone.
+//	P1  A purge deletes nothing that a reader or an operator could still get. It waits while trimmed entries are kept for
+//	    readers (engine/grace), and leaves copies that are set aside, damaged files and parked entries alone.
 //	P2  Whatever may still have deleted bytes is a Hold. A purge with a Hold does all the rest, but notes no time.
 //	P3  A node does not trust its own catalog or replicas to know of all drops and trims.
 //	P4  A request is answered by a purge that begins after it.

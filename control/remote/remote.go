@@ -70,8 +70,9 @@ func (cs *Clusters) Run(ctx context.Context) {
 	cs.polling.Wait()
 }
 
-// metaClusters is the record of the nodes of other clusters: JSON, by the number of the cluster. The record is needed
-// because, by the time this node starts, all nodes at the addresses in the catalog may have been replaced.
+// metaClusters names the record in Config.Meta that saves the nodes of other clusters, as JSON by the number of the
+// cluster. The addresses in the catalog are not enough, because all nodes at those addresses may have been replaced by
+// the time this node restarts.
 const metaClusters = "clusters"
 
 // save stores the nodes of a cluster, and forgets clusters that were dropped.
@@ -313,9 +314,9 @@ func (cs *Clusters) NearestFirst(nodes []state.Node) []state.Node {
 	return nodes
 }
 
-// NodeFailed records that a node of another cluster has failed to serve a client. Other nodes are preferred until the
-// next poll lists that node again. This helps because the other cluster needs a few seconds to notice that its node
-// hangs.
+// NodeFailed records that a node of another cluster has failed to serve a client. The other cluster needs a few seconds
+// to notice that its node hangs, so NodeFailed removes the node from the status until a poll lists it again. If it is
+// the only node, it stays, and the cluster is polled at once.
 func (cs *Clusters) NodeFailed(name string, node state.Node) {
 	n := cs.find(name)
 	if n == nil {

@@ -30,7 +30,7 @@ func holdersOf(s *state.Snapshot, stream replication.StreamID) holders {
 	return found
 }
 
-// among reports whether every consumer in h is also in the given set of holders, and was not restarted in between.
+// among reports whether every consumer in h is also in others, with the same StartID.
 func (h holders) among(others holders) bool {
 	for start := range h {
 		if _, ok := others[start]; !ok {
@@ -40,16 +40,17 @@ func (h holders) among(others holders) bool {
 	return true
 }
 
-// firstHeld returns the first entry of d that one of its holders needs, rounded down to the start of the entry's
-// group. The result is at most limit. It is 0 if nothing can be trimmed, or if there is an error. A lost reader holds
-// nothing: see state.Snapshot.NextNeeded.
+// firstHeld returns the first entry of d that one of its holders needs, rounded down to the start of the entry's group.
+// The result is at most limit. It is 0 if nothing can be trimmed, or if there is an error. A consumer whose next entry
+// is already trimmed is lost, and usually holds nothing: see state.Snapshot.NextNeeded.
 func (t *Trimmer) firstHeld(ctx context.Context, d state.Desc, h holders, limit replication.EntryID) (replication.EntryID, error) {
 	// Read the first entry before the positions. Otherwise a consumer could advance after its position was read, and
 	// another node could trim up to there. The consumer would then look lost, and hold nothing.
 	kept, _ := t.cfg.Engine.Known(d.ID)
 	needs, err := t.nextEntries(ctx, h, kept.First)
 	isTrimmed := func(id replication.EntryID) bool { return id < kept.First }
-	// Confirm the trim, because a failed trim must not end a hold.
+	// A consumer looks lost if this node has heard of a trim beyond its position. That trim may have failed, so confirm
+	// it before the consumer's hold is ignored.
 	if err == nil && slices.ContainsFunc(needs, isTrimmed) {
 		err = t.cfg.Engine.Ends.ConfirmTrim(ctx, engine.Target{Stream: d.ID, Config: d.Config}, kept.First)
 	}

@@ -64,8 +64,9 @@ func (t *Trimmer) diskLow() bool {
 // which neighbouring streams share is freed all at once.
 //
 // Usually only the first live member trims a stream, because the others would repeat its work. But that member's
-// replica may be damaged, so the others also trim a stream whose first entry has not moved since their last pass. A
-// client's TRIM moves the first entry too, so they trim every stream once in checkEvery passes.
+// replica may be damaged, so the others also trim a stream whose first entry has not moved since their last pass. That
+// test is not enough, because a client's TRIM moves the first entry too. So each member also trims every stream once in
+// checkEvery passes.
 func (t *Trimmer) nextPass(ctx context.Context, last pass) pass {
 	s, err := t.cfg.Catalog.Refresh(ctx)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Config configures a Trimmer. All fields are required.
+// Config configures a Trimmer. All fields are required. Archive may be nil if the cluster never has an archive.
 type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
@@ -88,8 +88,8 @@ func (t *Trimmer) trimStream(ctx context.Context, d state.Desc, how precision) e
 // trimBy trims a stream by one of the limits of d.
 //
 // A pass over all streams can take minutes, so d may be outdated, and a trim cannot be undone. After it has chosen the
-// entries, trimBy therefore checks in a fresh catalog that the limits and the holders are unchanged, and that no
-// recovery has reassigned the entries' ids.
+// entries, trimBy therefore checks in a fresh catalog that the limits are unchanged, that no new consumer holds the
+// entries (hold.go), and that no recovery has reassigned their ids.
 func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retention, how precision) error {
 	first, err := t.firstWithin(ctx, d, limit, how)
 	var asked holders

@@ -35,8 +35,8 @@ type weight struct {
 	bytes int64
 }
 
-// weigh returns the size that the unarchived entries of d would have as objects. To save work, it returns 0 if their
-// size on disk does not exceed the parameter harmless. It stops counting once the size reaches the parameter enough.
+// weigh returns the size that the unarchived entries of d would have as objects. To save work, it returns 0 if they
+// take at most harmless bytes on disk, and it stops counting once it has reached enough bytes.
 func (s *scale) weigh(ctx context.Context, d state.Desc, harmless, enough int64) (int64, error) {
 	known, _ := s.engine.Known(d.ID)
 	w := weight{last: d.Extent().Last.Position}

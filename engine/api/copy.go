@@ -20,7 +20,7 @@ func (s Sources) All() []replication.NodeID { return slices.Concat(s.Former, s.L
 type Copy struct {
 	Stream replication.StreamID
 	Void   bool   // see node.Copy
-	Moved  bool   // it is void, and was moved to make room for a replica
+	Moved  bool   // it is void, and was moved to another storage key to make room for a replica
 	Damage string // why it cannot be loaded; then only Bytes is known
 	Bytes  uint64 // its size on the disk; 0 if that was not asked for
 

@@ -13,16 +13,16 @@ import (
 //	all answer                [ B ]
 //	A is down                 [ B ................. C ]
 //
-//	A1  A node changes its time only if that is surely outside the range. So neither a slow answer nor a missing node undoes
-//	    a correction, and nodes with good clocks add nothing to them.
-//	A2  Within the range it follows the peer that is furthest ahead, since it can step forward at once.
-//	A3  The first nodes to start take the beginning of the range, for the same reason, or the latest date on their disks.
+//	A1  A node changes its time only if its time is surely outside the range. So neither a slow answer nor a missing node undoes
+//	    a correction, and a node whose clock is good makes no correction.
+//	A2  Within the range, a node follows the peer that is furthest ahead. It can step forward at once, but go back only slowly.
+//	A3  The first nodes to start take the beginning of the range, for the reason in A2, or a later date that is on their disks.
 
 // measured is a measurement of another node's clock. The clock is surely between low and high.
 type measured struct{ low, best, high origin }
 
-// measure returns the measurement of a clock that was read with an uncertainty of err. If the clock may be equal to
-// this machine's, that is taken as the best guess.
+// measure returns the measurement of a clock that was read with an uncertainty of err. If this machine's clock (own)
+// lies within that uncertainty, the best guess is that the two clocks are equal.
 func measure(read origin, err time.Duration, own origin) measured {
 	margin := origin(err.Microseconds()) + rounding
 	m := measured{read - margin, read, read + margin}
@@ -32,7 +32,7 @@ func measure(read origin, err time.Duration, own origin) measured {
 	return m
 }
 
-// rounding is how much two origins of the same clock may differ, in µs.
+// rounding is how much two origins (see the type) of the same clock may differ because of rounding, in µs.
 const rounding = 5
 
 // earliest is the time of a node that has no time of its own to preserve yet (A3).
@@ -49,8 +49,8 @@ func (c *Clock) NotBefore(wall int64) {
 	}
 }
 
-// agree returns the time that a node should use, given that it has used current so far. ok is false unless a majority
-// of all nodes have machine clocks within Tolerance of one of them.
+// agree returns the time that a node should use, given that it has used current so far. ok is false unless there is a
+// machine clock with which the machine clocks of a majority of all nodes agree, to within Tolerance.
 func agree(current, own origin, readings []reading, nodes int) (_ origin, ok bool) {
 	machines := []measured{{own, own, own}}
 	for _, r := range readings {
@@ -81,9 +81,8 @@ func countAgreeing(clocks []measured, with measured) (n int) {
 	return n
 }
 
-// ranked returns bounds for the clock of a given rank. The parameter behind is how many clocks show an earlier time
-// than that clock. The bounds are sorted separately, because the errors of measurement may hide which clock has that
-// rank.
+// ranked returns bounds for the clock that would be at index behind if the clocks were sorted by their true times. The
+// errors of measurement may hide which clock that is, so the lower and the upper bounds are sorted separately.
 func ranked(clocks []measured, behind int) measured {
 	var low, best, high []origin
 	for _, m := range clocks {

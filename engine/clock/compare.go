@@ -145,8 +145,9 @@ func (c *Clock) readAll(ctx context.Context, peers []Peer) (readings []reading) 
 	return readings
 }
 
-// remembered returns the time that peers have kept from an earlier majority. A node needs that time when it starts
-// with a wrong clock and only one peer is running, since a single peer cannot outvote it.
+// remembered returns the time that peers have kept from an earlier majority. A node needs that time when it starts with
+// a wrong clock and only one peer is running. The two machines' clocks then disagree, and no majority can tell which is
+// right.
 func remembered(readings []reading) (agreed origin, ok bool) {
 	var clocks []origin
 	for _, r := range readings {

@@ -14,8 +14,9 @@ func (c *Clock) shownLocked(now replication.Time) origin {
 	return c.agreed + c.slew.left(now)
 }
 
-// correction is what to add to readings of the machine's clock that are taken shortly after the time in the field at.
-// The amount is the field add, plus what is left of the slew's lead. All three fields are in µs.
+// correction is what to add to a reading of the machine's clock that is taken shortly after the time in the field at.
+// The amount is the field add, plus what is left of lead. The lead is how far the node is ahead of the agreed time, and
+// it shrinks steadily (slew.go). All three fields are in µs.
 type correction struct{ at, add, lead int64 }
 
 func (r *correction) apply(wall int64) int64 {

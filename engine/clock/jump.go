@@ -14,9 +14,9 @@ import (
 //	machines   10:00   10:01 + 1 year   10:02   11:03   …   11:12   11:13
 //	nodes      10:00   10:01            10:02   10:03   …   10:12   11:13
 //
-// A node is steady once it has run for Config.Hold. Before that, a jump is usually the first correction after a boot,
-// so the node takes the new time at once, although it deletes nothing by age yet. Steady peers override both of these
-// rules:
+// A node that has run for less than Config.Hold takes the new time at once, because such a jump is usually the first
+// correction after a boot. It still deletes nothing by age. A node that has run for longer, and has not taken the new
+// time of a recent jump, is steady. The time of steady peers takes precedence:
 //
 //   - A node that restarts during a jump continues from the steady peers' time. Otherwise it would date entries a
 //     year ahead.

@@ -11,9 +11,9 @@ import (
 // until the agreed time has caught up.
 //
 // The nodes notice a step of the majority's clocks at different moments. If each node slewed from its own moment on,
-// their times would differ until the slew ends, which may take ten minutes. No snapshot could be cut meanwhile. So a
-// node that has begun early, or has restarted, steps forward to the peer that is furthest ahead. Two limits make sure
-// that the slew still ends:
+// their times would differ until the slew ends, which may take ten minutes. Meanwhile no consistent snapshot of several
+// streams could be taken (package cut). So a node that has begun early, or has restarted, steps forward to the peer
+// that is furthest ahead. Two limits make sure that the slew still ends:
 //
 //	A4  The node steps only to a time that the peer has surely reached. With the best guess, two nodes could raise each other
 //	    by the error of every measurement.

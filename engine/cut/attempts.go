@@ -31,8 +31,8 @@ func (a *Attempts) AwaitNext(ctx context.Context, c *Cut, unfit error) bool {
 }
 
 // mayPass reports whether an error of Fit may go away, so that waiting is worthwhile. Once the time of the cut is
-// fixed, only a repetition of the whole transaction can succeed. Waiting still helps while the clocks differ, since
-// that repetition would fail too.
+// fixed, the statement usually cannot succeed, and the client has to repeat the whole transaction. Waiting then helps
+// only while the clocks differ, because an immediate repetition would fail too.
 func (c *Cut) mayPass(unfit error) bool {
 	doubt := DoubtOf(unfit)
 	if c.fixed == nil {

@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// window is the time at which a transaction's later streams are cut. The pins of those streams must include all
-// entries dated up to window.until, and no entry dated after window.from. Usually the two times are equal. If
-// window.from is earlier, a stream fits the cut only if it has not changed between the two times.
+// window is the time at which a transaction sees the streams that it reads later. The pins (snapshots) of those streams
+// must include all entries dated up to window.until, and no entry dated after window.from. Usually the two times are
+// equal. If window.from is earlier, a stream fits the cut only if it has not changed between the two times.
 type window struct {
 	from, until int64
 	cause       error // why the fields from and until differ
@@ -24,8 +24,8 @@ func (w window) widened(skew int64) window {
 	return window{w.from - skew, w.until + skew, Clocks}
 }
 
-// backdate returns the time for the streams that a transaction reads from now on. It returns nil if no earlier pin has
-// changed, so that all pins can show the present.
+// backdate returns the time for the streams that a transaction reads from now on. It returns nil if the new pins can
+// show the present: no stream of an earlier pin has changed, and there are fewer than maxEarlier pins.
 func (c *Cut) backdate(ctx context.Context) *window {
 	if change := c.firstChange(ctx, c.pins); change < math.MaxInt64 {
 		return new(c.windowUpTo(ctx, min(change-1, c.asked)))
@@ -54,14 +54,14 @@ func (c *Cut) firstChange(ctx context.Context, pins []*engine.Pin) int64 {
 // windowUpTo returns the time of the cut. The caller guarantees that no entry dated at or before the parameter safe
 // was caused by a change that the pins leave out.
 //
-// The result is usually equal to that parameter. The result is later if the first such change took long to commit:
+// The result is usually equal to safe. It is later if the first change that the pins leave out took long to commit:
 //
 //  1. An order is dated 10, and waits for its majority.
 //  2. A payment for another order is dated 11, and acknowledged.
 //  3. At 12, a transaction pins orders. Then the order of step 1 is committed.
 //
 // The transaction must find the payment (C2). No entry that was dated before step 3 can have been caused by an entry
-// that the pins leave out. So the cut is never earlier than that.
+// that the pins leave out. So the cut is never earlier than step 3.
 func (c *Cut) windowUpTo(ctx context.Context, safe int64) window {
 	needed, undated := c.latestEnd(ctx)
 	at := max(needed, safe-2*c.skew()) // so that the widened window still excludes the effects of that change

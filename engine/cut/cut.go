@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Streams tells when the entries of pinned streams were appended and trimmed. *engine.Pins implements it. Times are in µs
-// since 1970.
+// Streams tells when the entries of pinned streams were appended and trimmed. A pin is a snapshot of one stream.
+// *engine.Pins implements it. Times are in µs since 1970.
 type Streams interface {
 	Clocks() (wall int64, skew clock.Skew)
 	CompareClock(ctx context.Context)
@@ -47,8 +47,8 @@ const (
 	// date could set the time of the cut, that time would lie in the future. The other streams would then keep
 	// getting entries that belong to the cut.
 	maxAhead = int64(grace.MinLead / time.Microsecond)
-	// maxRounds limits the questions while a writer whose clock is behind keeps appending entries that belong to the
-	// cut.
+	// maxRounds limits how often extend asks for the ends of the streams. A writer whose clock is behind could
+	// otherwise keep it going, by appending ever more entries that are dated before the cut.
 	maxRounds = 8
 	// maxEarlier is the number of pins at which the time of the cut is fixed. With fewer pins, each new pin asks
 	// again for the ends of all earlier ones.
@@ -99,9 +99,9 @@ func (c *Cut) Keep(p *engine.Pin) {
 	}
 }
 
-// Advance must be called before a read through a kept pin whose end has moved because the session claimed its stream.
-// Until then, the cut stays where it was. Advance fails with Claimed unless the other pins are still complete at the
-// time of the new end.
+// Advance moves the end of a kept pin. When a session claims a stream, the end of that stream's pin moves, and the
+// caller must call Advance before it reads through the pin. Until then, the cut stays where it was. Advance fails with
+// Claimed unless the other pins are still complete at the time of the new end.
 func (c *Cut) Advance(ctx context.Context, moved *engine.Pin) error {
 	i := slices.IndexFunc(c.pins, func(p *engine.Pin) bool { return p.Stream == moved.Stream })
 	if i < 0 || c.pins[i].Commit >= moved.Commit {

@@ -7,9 +7,9 @@
 //  2. An order is appended, and then its payment.
 //  3. The statement pins payments, and finds a payment without its order.
 //
-// So the ends are taken a second time. If none has moved, all pins show the instant between the two questions,
-// whatever the clocks say. Otherwise the streams are cut by appended_at. The entries of a group have the same time,
-// so no group is cut in two. A cut guarantees the following:
+// So the statement asks for the ends a second time. If none has moved, all pins show an instant between the two
+// questions, whatever the clocks say. Otherwise the streams are cut by appended_at. The entries of a group have the
+// same time, so no group is cut in two. A cut guarantees the following:
 //
 //	C1  A cut that has an entry also has all that were acknowledged before that entry was dated, unless the clocks of their
 //	    writers differ by more than the time between the two.

@@ -31,8 +31,8 @@ func DoubtOf(err error) Doubt {
 	return doubt
 }
 
-// worse returns the first definite failure, or else the first doubt. So a doubt about one stream does not hide the
-// failure of another.
+// worse returns the first definite failure, or else the first doubt. So a doubt about one stream does not hide a
+// failure on another stream.
 func worse(a, b error) error {
 	if a == nil || (b != nil && DoubtOf(a) != "" && DoubtOf(b) == "") {
 		return b

@@ -14,8 +14,8 @@ func (c *Cut) rewindAll(ctx context.Context, added []*engine.Pin, least func(*en
 	return err
 }
 
-// rewind gives a new pin the bounds that its stream had at the time of the cut. It leaves the pin unchanged if the pin
-// would then end before the entry given by the parameter least, or if its timestamps are unusable.
+// rewind gives a new pin the bounds that its stream had at the time of the cut. It leaves the pin unchanged if the
+// rewound pin would end before the entry with the id least, or if the stream's timestamps are unusable.
 func (c *Cut) rewind(ctx context.Context, p *engine.Pin, least replication.EntryID) error {
 	then, w := *p, c.fixed.widened(c.skew())
 	trimmed := c.rewindFirst(ctx, &then, w)
@@ -34,9 +34,10 @@ func (c *Cut) rewind(ctx context.Context, p *engine.Pin, least replication.Entry
 }
 
 // rewindFirst undoes, for the pin, the trims that were made after the cut (C3). If the stream had no readers, the
-// trimmed entries may be erased already. That is an error, unless retention had expired them. Expired entries are
-// excused because pg_dump and postgres_fdw do not repeat a failed transaction, and because no later append, such as a
-// checkpoint, replaces them.
+// trimmed entries may be erased already. That is an error, unless retention had expired them.
+//
+// There are two reasons for that exception. pg_dump and postgres_fdw do not repeat a failed transaction. And retention,
+// unlike a program's TRIM, does not rely on a later entry such as a checkpoint, which the cut would leave out.
 func (c *Cut) rewindFirst(ctx context.Context, p *engine.Pin, w window) error {
 	if !p.Confirmed {
 		return NoMajority
@@ -56,7 +57,7 @@ func (c *Cut) rewindFirst(ctx context.Context, p *engine.Pin, w window) error {
 	return nil
 }
 
-// isReadable reports whether the trimmed entries from first on are only hidden, and not erased yet.
+// isReadable reports whether a replica still keeps the trimmed entries from first on (package grace).
 func (c *Cut) isReadable(ctx context.Context, p engine.Pin, first replication.EntryID) bool {
 	p.First = first
 	_, err := c.streams.TimeOf(ctx, &p, first)

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// IsQuiet reports whether pins fit together although no majority has just confirmed them. They do if their latest
-// change is older than the last answer of a majority about each of them (C1, C3). IsQuiet returns false if all pins
-// are confirmed, because Fit can cut those without relying on clocks.
+// IsQuiet reports whether pins fit together although no majority has just confirmed them. They fit if a majority has
+// answered about each of the streams since the latest change that any of the pins shows (C1, C3). IsQuiet returns false
+// if all pins are confirmed, because Fit can cut those without relying on clocks.
 func (c *Cut) IsQuiet(ctx context.Context, pins []*engine.Pin) bool {
 	if confirmed(pins) {
 		return false

@@ -6,7 +6,8 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// together cuts streams that were pinned by the same question. It only adds entries at their ends (C2).
+// together makes pins that were taken in one question to the members show the same time. It never moves the end of a
+// pin back (C2).
 func (c *Cut) together(ctx context.Context, pins []*engine.Pin) error {
 	ends, err := c.ask(ctx, pins)
 	if err != nil {
@@ -21,8 +22,8 @@ func (c *Cut) together(ctx context.Context, pins []*engine.Pin) error {
 // byTime cuts pins by appended_at, unless the second question has found the same ends.
 //
 // The time of the cut is the latest date among the pins' last entries. The reader's clock would not do: if it is
-// behind, the cut would lack acknowledged entries. The pins keep the first entries from the first question, and end
-// no earlier than in the second. So each trim comes with the appends before it (C3).
+// behind, the cut would lack acknowledged entries. Each pin keeps its beginning from the first question, and takes its
+// end from the second question or a later one. So a pin that shows a trim also has the appends before that trim (C3).
 func (c *Cut) byTime(ctx context.Context, pins []*engine.Pin, ends []engine.End) error {
 	var doubt error
 	moved := false
@@ -52,9 +53,9 @@ func (c *Cut) byTime(ctx context.Context, pins []*engine.Pin, ends []engine.End)
 // no more of them. One question is not enough: an entry that it finds may have been caused by an entry that was
 // acknowledged while the question was on its way (C1).
 //
-// With many streams, each question may find yet another slow append, so extend stops after maxRounds. That is safe
-// once a question was asked after the time of the cut. The causes of those appends were acknowledged before that
-// time, so the question has found them.
+// With many streams, each question may find yet another slow append, so extend stops after maxRounds. That is safe once
+// a question was asked after the time of the cut. Any entry that caused one of those slow appends was acknowledged
+// before that time, so that question has found the cause.
 func (c *Cut) extend(ctx context.Context, pins []*engine.Pin, until int64) error {
 	for round := 1; ; round++ {
 		asked, _ := c.streams.Clocks()

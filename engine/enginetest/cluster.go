@@ -182,7 +182,8 @@ func (n *Node) listen() {
 		n.Peer.ID = s.Identity().NodeID
 	}
 	config := grpcnet.Config{Self: n.Peer, Cluster: number, Network: n.cluster.Network, Logger: logger(n.Peer.Name)}
-	// Give every start of a node the same lineage, so that a test may give it any disk.
+	// Give every start of a node the same lineage (package incarnation). Its peers then cannot notice an old or
+	// replaced disk, so a test may give the node any disk.
 	config.Lineage, config.Mark = incarnation.Lineage{{Number: 1, Nonce: 1}}, func() incarnation.Mark { return 0 }
 	n.Net, err = grpcnet.Listen(config, n.Peer.Addr)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 )
 
 // ahead remembers that a replica has held entries whose timestamps lay in the future. Once those times have passed,
-// nothing else distinguishes such entries from later ones. A cut (package cut) would then leave them out, although
-// they were acknowledged before its time.
+// nothing else distinguishes such entries from later ones. A snapshot that is cut by timestamps (package cut) would
+// then leave them out, although they were acknowledged before the time of that snapshot.
 type ahead struct {
 	until int64         // the latest of those timestamps, in µs since 1970
 	lead  time.Duration // the most by which one of them was ahead

@@ -12,14 +12,15 @@
 //
 // Hidden entries are kept only on a best-effort basis, and never take space that the log needs. They are erased:
 //
-//	G1  after firstReaderWait if the stream has had no recent reader, and at once if the replica does not vouch for them;
+//	G1  after firstReaderWait if the stream has had no recent reader, and at once unless they are committed and have no gaps;
 //	G2  after Config.Period;
 //	G3  beyond a cap for each owner and one for the node, and all of them long before the disk is full;
 //	G4  when the node starts again.
 //
-// There is one exception. To erase a part of a pack, the storage writes the rest of the pack again. A disk that is
-// node.Space.Cramped never gets the space of the old pack back, so a series of trims would fill it and stop the node.
-// On such a disk, the hidden entries that share a pack with the first live entry stay until the disk has room.
+// There is one exception. The storage keeps consecutive entries together as one value, a pack. To erase a part of a
+// pack, it writes the rest of the pack again. A disk without room for compactions (node.Space.Cramped) never gets the
+// space of the old pack back, so a series of trims would fill it and stop the node. On such a disk, the hidden entries
+// that share a pack with the first live entry stay until the disk has room.
 //
 // An open iterator for each reader would be simpler. But it would keep the files of all streams on the disk for as
 // long as one client pauses.

@@ -15,8 +15,8 @@ import (
 const (
 	// sweepEvery is how often the limits are checked while there are hidden entries.
 	sweepEvery = time.Second
-	// spareReserves is the free space that hidden entries must leave, in multiples of the disk's reserve. Below two
-	// reserves, a node accepts no more replicas.
+	// spareReserves is the free space that hidden entries must leave, in multiples of the disk's reserve. It leaves a
+	// margin above two reserves, below which a node accepts no more replicas.
 	spareReserves = 4
 	// unwatchedCap is the cap of a node that does not know its free space.
 	unwatchedCap = 1 << 30
@@ -86,9 +86,8 @@ type packed interface {
 	PackStart(replication.StreamID, replication.EntryID) replication.EntryID
 }
 
-// forget removes a stream's runs of hidden entries, as far as their ids are lower than the parameter due. The
-// parameter erased says how far the entries were really erased. If some due entries were not erased, they are kept as
-// one run.
+// forget removes a stream's runs of hidden entries below the id due. Only the entries below the id erased are really
+// erased. Any entries between the two ids stay hidden, as one run.
 func (k *Keeper) forget(id replication.StreamID, due, erased replication.EntryID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

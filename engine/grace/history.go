@@ -16,8 +16,8 @@ type beginning struct {
 	since int64 // the time of day, in µs since 1970
 }
 
-// These limit the length and the age of a history. A history may exceed historyMax while a first reader may still
-// need its oldest value.
+// These limit the length and the age of a history. A history may exceed historyMax while its oldest value was still in
+// effect within firstReaderWait, because a new reader may need that value.
 const (
 	historyMax  = 256
 	historySpan = DefaultPeriod
@@ -59,7 +59,7 @@ func (k *Keeper) FirstAt(id replication.StreamID, wall int64) replication.EntryI
 	return 0
 }
 
-// NoteExpired records that a replica's entries with ids lower than the parameter below are beyond their retention.
+// NoteExpired records that the stream's retention has expired all entries with an id < below.
 func (k *Keeper) NoteExpired(id replication.StreamID, below replication.EntryID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -32,8 +32,9 @@ type Keeper struct {
 	cfg  Config
 	wake chan struct{} // capacity 1: makes Run look at the streams
 
-	// writing is a lock that is held for each change of the storage, which may wait for the disk. It keeps an erasure
-	// from overtaking its trim, and from hitting a new replica that has replaced a dropped one.
+	// writing is a lock that is held for each change of the storage, which may wait for the disk. It keeps the erasure
+	// of entries from being written before the trim that hid them. It also keeps an erasure for a dropped replica from
+	// hitting a new replica of the same stream.
 	writing chan struct{}
 
 	mu      sync.Mutex // guards the rest
@@ -63,10 +64,10 @@ type run struct {
 // stream that is trimmed all the time.
 const runSpan = 10 * time.Second
 
-// firstReaderWait is how long the trimmed entries of a stream without readers stay hidden. The stream's first reader
-// may still need them: its announcement may be on its way, or its transaction may have begun with another stream. For
-// example, pg_dump names all its streams within seconds, but one after another, and does not repeat a transaction
-// that fails.
+// firstReaderWait is how long the trimmed entries of a stream without readers stay hidden. A reader that this node does
+// not know of yet may still need them. The message that announces the reader may be on its way, or the reader's
+// transaction may have begun with another stream. For example, pg_dump names all its streams within seconds, but one
+// after another, and does not repeat a transaction that fails.
 const firstReaderWait = 10 * time.Second
 
 // New returns a Keeper. Run must be running while it is used.

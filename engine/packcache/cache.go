@@ -1,12 +1,14 @@
-// Package packcache keeps the packs from which look-ups and short reads often pick entries.
+// Package packcache caches the packs from which look-ups and short reads often pick entries. A pack is a run of
+// consecutive entries that the store keeps as one Pebble value.
 //
 // The entries that a look-up by key needs lie far apart in the log. Even if Pebble has all their blocks in memory,
 // each entry costs a seek in every level, and often the opening of a table and a blob file. In this cache it costs
 // one binary search.
 //
-// Nothing is ever invalidated. The cache holds only committed entries, keyed by the node.Edition of their replica,
-// and entries never change within an edition. The reader first checks that the replica still has an entry. The packs
-// of trimmed entries and of former editions expire like all others.
+// Nothing is ever invalidated. The cache holds only committed entries, keyed by the node.Edition of their replica. A
+// replica gets a new edition whenever a committed entry could change, as in a repair or a recovery. The reader first
+// checks that the replica still has an entry. The packs of trimmed entries and of former editions expire like all
+// others.
 //
 // To test it: go test ./engine/packcache
 package packcache
@@ -31,8 +33,8 @@ const (
 	acceptOneInFull = 128
 	// packOverhead is about the memory that a pack takes beside its bytes.
 	packOverhead = 512
-	// lifetime limits how long deleted entries, and those that nobody reads any more, stay in memory. A pack that is
-	// still in use is soon cached again.
+	// lifetime limits how long deleted entries, and those that are no longer read, stay in memory. A pack that is still
+	// in use is soon cached again.
 	lifetime = 5 * time.Minute
 )
 
@@ -120,8 +122,8 @@ func (c *Cache) add(edition node.Edition, p *format.Pack) {
 	}
 }
 
-// expire drops the oldest pack if its lifetime is over, and runs again until the cache is empty. Look-ups go on between
-// two packs.
+// expire drops the oldest pack if its lifetime is over, and runs again until the cache is empty. It releases the mutex
+// after each pack, so that look-ups can go on.
 func (c *Cache) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -69,7 +69,7 @@ type subject struct {
 	config replication.ConfigNumber
 }
 
-// Target says whom to ask about a stream.
+// Target says which nodes to ask about a stream.
 type Target struct {
 	Stream replication.StreamID
 	Config replication.Configuration
@@ -152,8 +152,8 @@ func (a *Asker) startNextLocked(members memberSet) {
 	go a.leave(r)
 }
 
-// leave sends a round. A message costs about as much as a small read, so leave first yields, to let the sessions that
-// are ready to run join the round. On an idle node that takes no time.
+// leave sends a round. A message costs about as much as a small read, so it pays to share messages. leave therefore
+// yields first, to let the sessions that are ready to run join the round. On an idle node, yielding takes no time.
 func (a *Asker) leave(r *round) {
 	runtime.Gosched()
 	a.mu.Lock()

@@ -28,13 +28,13 @@ func AnswerIn(e *replication.Envelope) (a Answer, ok bool) {
 	return a, true
 }
 
-// MayBeVoid reports whether a member may have a void replica. The first configuration after the loss of a majority has
-// only survivors.
+// MayBeVoid reports whether a member of c may have a void replica, which is one that a recovery has left out. That is
+// impossible in the configuration that the recovery itself has made, because all its members are survivors.
 func MayBeVoid(c replication.Configuration) bool { return 0 < c.Recovered && c.Recovered < c.Number }
 
 // IsVoid reports whether an answer comes from a void replica, whose last promise dates from before the loss of a
-// majority. Until the next claim, the promises of the survivors are just as old. But the survivors are the old members
-// of c, and so do not count as void.
+// majority. Until the next claim, the promises of the survivors are just as old. So if c directly follows the
+// recovery's configuration, its old members, which are the survivors, do not count as void.
 func (a Answer) IsVoid(c replication.Configuration) bool {
 	survivor := c.Number == c.Recovered+1 && slices.Contains(c.Old, a.From)
 	return a.Hosted && MayBeVoid(c) && a.Config < c.Recovered && !survivor
@@ -69,7 +69,8 @@ func (t Tally) IsMajority() bool { return t.Config.Majority(t.Counts) }
 // requires IsMajority. It assumes that each silent member may hold any entry. While the members change, it allows for
 // a writer that still appends only to the old members, and for one that already appends to the new ones.
 func (t Tally) Point() replication.EntryID {
-	// Until a term has served after a recovery, one survivor alone may have an acknowledged entry.
+	// After a recovery, one survivor alone may have an acknowledged entry, until a new term has brought a majority up
+	// to date.
 	served := t.Config.Majority(func(n replication.NodeID) bool { return t.Counts(n) && t.Config.SinceRecovery(t.Of(n).Last) })
 	var highest replication.EntryID
 	for _, a := range t.Answers {

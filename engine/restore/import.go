@@ -3,9 +3,9 @@
 //
 //	Begin -> Add, Add, ... -> Finish -> Close
 //
-// For each batch, an Import acts like a writer that has recovered those entries, and writes them back with their
-// history. So entries keep their terms, times, groups and chains, and the replica checks and stores them like those
-// of any writer. The next claim gets a greater term.
+// For each batch, an Import acts like a new writer that has found those entries in its predecessor's log, and sends
+// them to the replica together with their history of terms. So entries keep their terms, times, groups and chains, and
+// the replica checks and stores them like those of any writer. The next claim gets a greater term.
 //
 // Start with Import. Callers get one from engine.Replicas.Import.
 //
@@ -265,8 +265,8 @@ func (l *importedLog) extend(term replication.Term, next []replication.Entry) {
 	l.history = h
 }
 
-// rise takes the replica to a term, unless it has that term already. If next is not empty, term must be that of its
-// last entry.
+// rise makes the replica promise and begin a term, unless it has that term already. If next is not empty, term must be
+// that of its last entry.
 func (i *Import) rise(ctx context.Context, term replication.Term, next []replication.Entry) error {
 	l := &i.log
 	if n := len(l.history); n > 0 && l.history[n-1].Term == term {

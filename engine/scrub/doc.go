@@ -8,7 +8,7 @@
 //	Verifier.Verify            one replica, for an operator                          check.go
 //	Verifier.MembersVerified   the members of a stream, before a copy is deleted     members.go
 //
-// The store's cache can hide damage until the node restarts, so whatever declares a replica intact also reads the
+// The store's cache can hide damage until the node restarts, so any check that declares a replica intact also reads the
 // files (reread.go).
 //
 // Start with walk.go. Callers use the fields Scrubber and Verifier of engine.Engine, and the tests are in that package.

@@ -28,7 +28,8 @@ func (v *Verifier) damageFound() uint64 {
 	return 0
 }
 
-// startCheck is the last result of RereadStart. The check is the same for all streams, and may read a log of 64 MiB.
+// startCheck is the last result of RereadStart. The check is the same for all streams, and may read 64 MiB of the
+// store's journal.
 type startCheck struct {
 	damaged atomic.Bool // err reports damage; can be read without waiting for mu
 

@@ -20,7 +20,7 @@ func (s *Scrubber) Totals() Totals {
 	s.mu.Lock()
 	total := s.total
 	s.mu.Unlock()
-	// Count these too, since their entries may be repaired before the scrub sees them.
+	// Also count the damage that other reads have found, since its entries may be repaired before the scrub sees them.
 	total.Ranges += s.verifier.damageFound()
 	total.MayNotStart = s.verifier.startCheck.damaged.Load()
 	return total

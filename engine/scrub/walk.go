@@ -160,7 +160,7 @@ func (w *walk) state() (replication.State, error) {
 	return loaded.State, nil
 }
 
-// pass skips a gap, but goes no further than the entry given by the parameter to.
+// pass skips a gap, but goes no further than the entry with the id to.
 func (w *walk) pass(g replication.Gap, to replication.EntryID) Run {
 	r := Run{First: w.next, Last: min(g.Hi, to), State: RunGap}
 	w.next, w.known = r.Last+1, r.Last == g.Hi && g.HiChain != 0
@@ -253,9 +253,9 @@ func (w *walk) lastUnreadable(to replication.EntryID) replication.EntryID {
 	}
 }
 
-// beforeIntact shortens the damaged run first..last so that it contains no intact entry. The run will become a gap,
-// which would hide such an entry from members that have lost it. beforeIntact stops looking at a damaged block, where
-// each try is expensive.
+// beforeIntact shortens the damaged run first..last so that it contains no intact entry. The replica will treat the
+// whole run as a gap, and no longer serve its entries. Other members may have lost an entry that is intact here, and
+// could then not fetch it. beforeIntact stops looking at a damaged block, where each try is expensive.
 func (w *walk) beforeIntact(first, last replication.EntryID) replication.EntryID {
 	for id := first + 1; id <= last; id++ {
 		at, ok, err := node.FirstPosition(w.storage.Scan(node.ScanRequest{Stream: w.stream, From: id, To: last}))

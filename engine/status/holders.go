@@ -54,8 +54,9 @@ func (in *Inspector) Holders(ctx context.Context, id replication.StreamID, confi
 //  3. B's grant expires, and only then does the question reach B.
 //
 // The writer stops relying on B's grant a quarter of the lease before the grant expires. So a round of questions that
-// takes less than a quarter is safe, and half of that time is left for clock drift. After a slower round, a member
-// counts as free only if it says so a second time. The variant AskOnce of spec/names.pml models this race.
+// takes less than a quarter of the lease is safe. The limit here is an eighth, to allow for clock drift. After a slower
+// round, a member counts as free only if it says so a second time. The variant AskOnce of spec/names.pml models this
+// race.
 func mayMissLease(answers node.Answers, took time.Duration) bool {
 	for _, a := range answers {
 		if s, ok := a.Msg.(replication.Status); ok && s.Remaining == 0 && s.Lease > 0 && took >= s.Lease/8 {
@@ -87,8 +88,9 @@ func (search HolderSearch) holdersIn(config replication.Configuration, answers n
 	}
 	noWriter := config.Majority(func(n replication.NodeID) bool { return free[n] })
 	if search.Dropped {
-		// A writer may still rely on the grant of a deleted replica, and renew its lease with a member that is free now.
-		// So these two kinds of answers do not add up.
+		// A writer may still rely on the grant of a deleted replica, and renew its lease with a member that is free
+		// now. So members that are free and members that have deleted their replica must not be counted towards the
+		// same majority.
 		noWriter = config.Majority(func(n replication.NodeID) bool { return free[n] && answers.Took(n) }) ||
 			config.Majority(func(n replication.NodeID) bool { return free[n] && !answers.Took(n) })
 	}
@@ -119,10 +121,11 @@ func (search HolderSearch) holdersIn(config replication.Configuration, answers n
 //
 //  1. A and B have granted the lease, and then promise a newer claim, which dies. C's grant has expired.
 //  2. The writer reaches C again, so its lease rests on B and C.
-//  3. A's grant expires, and the writer rises with A and C. Its lease has had no gap.
+//  3. A's grant expires, and the writer takes a greater term with A and C. Its lease has had no gap.
 //
-// After a DROP, B also hides the writer by deleting its replica. B may have helped the writer to any term before that, so
-// C need not be behind. The doubt ends when a majority has deleted the stream, or when A's grant expires.
+// After a DROP, B can also hide the writer by deleting its replica. Before the deletion, B may have promised the writer
+// a term of any size, so the writer may exist even if C's term is not behind. The doubt ends when a majority has
+// deleted the stream, or when A's grant expires.
 //
 // These are the variants AllSuffice and DeletedIsFree of spec/holders.pml.
 func (search HolderSearch) mayHideWriter(config replication.Configuration, answers node.Answers, claims []replication.Status) bool {

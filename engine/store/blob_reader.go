@@ -36,7 +36,8 @@ func (f *files) newBlobReaderWith(l *layout, access vfs.OpenOption) *blobReader 
 	return r
 }
 
-// read returns a value, which is valid until the next read. If it is in a damaged block, the result is a lostValue.
+// read returns a value, which is valid until the next read. If the value is in a damaged block, read returns the
+// placeholder lostValue, and lost is true.
 func (r *blobReader) read(v pebble.LazyValue) (value []byte, lost bool, err error) {
 	if v.Fetcher == nil {
 		return v.ValueOrHandle, false, nil

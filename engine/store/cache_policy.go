@@ -5,9 +5,9 @@ import "sync/atomic"
 // cachePolicy decides whether a flush leaves its blob files in the page cache. A log that is only written, or read only
 // at its end, gains nothing from that, and filling the cache costs more processor time than the rest of the flush.
 //
-// A flush bypasses the cache if it is large, and little was read from blob files since the previous one. The scrub
-// does not count as a reader: on a large disk it runs most of the time. Nor does an uncached scan. The files of hot
-// streams are always cached, because a bulk load is often followed by a scan.
+// A flush bypasses the cache if it is large, and little was read from blob files since the previous one. The scrub does
+// not count as a reader: on a large disk it runs most of the time. Nor does an uncached scan. No flush bypasses the
+// cache while some stream receives many bytes (hotStreams), because a bulk load is often followed by a scan.
 type cachePolicy struct {
 	hot   *hotStreams
 	large int64 // the size from which a flush counts as large, in bytes

@@ -100,7 +100,8 @@ func (c *checkpointer) isFull() bool {
 	return c.unsaved() >= limit
 }
 
-// unsaved returns the backlog, or the size of the current segment if its padding makes that larger.
+// unsaved returns the bytes that a replay would write (Store.backlog), or the size of the current segment if that is
+// larger. The segment can be larger because each sync is padded to whole pages.
 func (c *checkpointer) unsaved() int64 {
 	return max(c.journaled.store.backlog.Load(), c.journaled.writer.Written())
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// storedCommit returns the commit value that Pebble has. An open pack may have a newer commit.
+// storedCommit returns the commit value that Pebble has. A newer commit may still be in memory: see openPacks.
 func (s *Store) storedCommit(stream replication.StreamID) (format.CommitValue, error) {
 	v := format.CommitValue{End: format.UnknownEnd}
 	err := s.getOf(stream, format.CommitSpace, func(value []byte) (err error) {

@@ -10,9 +10,9 @@ import (
 // compactionRoom decides how much of the disk a compaction may fill, and when one that did not fit is tried again.
 //
 // A compaction frees space only when it ends, so on a full disk it has to use the reserve. But the journal and the
-// flushes must always find space. So a compaction leaves at least as many bytes free as it has written. A small
-// compaction can therefore run on an almost empty reserve, whereas a large one gives up while half of the reserve is
-// left.
+// flushes must always find space. So a compaction leaves at least as many bytes free as it has written, up to half of
+// the reserve. A small compaction can therefore run on an almost empty reserve, whereas a large one gives up while half
+// of the reserve is left.
 //
 // Pebble would repeat a failed compaction at once and before all others, and it would fail at the same point. So all
 // compactions are held back until the disk has more space, or more entries are trimmed.
@@ -94,8 +94,9 @@ func (r *compactionRoom) ended(err error) {
 	}
 }
 
-// yield lets other compactions run, after the compactor has postponed its own compactions. Pebble does not repeat
-// manual compactions, and if one of Pebble's automatic compactions has no room either, its failure begins a new hold.
+// yield stops holding compactions back, after the compactor has postponed the manual compactions that found no room.
+// Pebble does not repeat a manual compaction by itself. If one of its automatic compactions has no room either, that
+// failure holds all compactions back again.
 func (r *compactionRoom) yield() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

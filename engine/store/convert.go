@@ -10,9 +10,9 @@ import (
 // beginJournal gives a directory its journal: a new directory, or one of release 0.3 or earlier, which made changes
 // durable in Pebble's own log. Pebble has just replayed that log into tables.
 //
-// After a crash, the stamp decides whether Pebble's log or the journal is replayed. At the moment when the stamp
-// changes, all data is in tables, and both the log and the journal are empty. Until then Pebble's new log has to
-// exist, or the next start would consider it lost.
+// After a crash, the stamp (the file that holds the directory's format version) decides whether Pebble's log or the
+// journal is replayed. At the moment when the stamp changes, all data is in tables, and both the log and the journal
+// are empty. Until then Pebble's new log has to exist, or the next start would consider it lost.
 func (s *Store) beginJournal() error {
 	if err := newJournaled(s).create(); err != nil {
 		return s.failure.fail(fmt.Errorf("begin the journal: %w", err))
@@ -37,8 +37,8 @@ func (j *journaled) create() error {
 	if err := s.dir.SetJournal(); err != nil {
 		return err
 	}
-	// Record where each stream ends (format.CommitValue.End). That has to follow the stamp, because release 0.3 would
-	// take these values for damage.
+	// Record where each stream ends (format.CommitValue.End). Do that only after the stamp has changed, which keeps
+	// release 0.3 from opening the directory. That release would take these values for damage.
 	for stream := range s.extents {
 		if err := j.writeToPebble(replication.Write{Stream: stream}); err != nil {
 			return err

@@ -67,8 +67,8 @@
 // The store keeps Config.MinFree bytes of the disk free as a reserve. The node calls CheckSpace often, and accepts no
 // new entries while less than that is free. The reserve is for writes that are already under way, and for the small
 // writes that must continue. The reclaimer frees the space of trimmed entries with compactions, which may use the
-// reserve too (see compactionRoom). If a write finds no space even so, the disk counts as failed. Only the output of
-// a compaction may run out of space without that.
+// reserve too (see compactionRoom). If a write finds no space even so, the disk counts as failed. The one exception is
+// a compaction, which may run out of space without stopping the store.
 //
 // # When data are damaged
 //
@@ -84,8 +84,8 @@
 //
 // # The cost of a write
 //
-// Each byte is written twice, to the journal and to a blob file. Compactions rewrite only keys, of about
-// 12 bytes a pack. A quiet node writes its packs again to merge small files: see merger.
+// Each byte is written twice, to the journal and to a blob file. Compactions usually rewrite only keys, of about 12
+// bytes a pack. A quiet node writes its packs again to merge small files: see merger.
 //
 // To test it: go test ./engine/store
 package store

@@ -52,8 +52,9 @@ func (s *Store) deleteEntries(b *pebble.Batch, stream replication.StreamID, low,
 	return nil
 }
 
-// fewKeys lists the keys low..high of a stream, but at most fewPacks+1 of them. Like a cursor, it reads only that
-// stream's blocks, so it meets no damage that findDamageAtCuts has missed.
+// fewKeys lists the keys low..high of a stream, but at most fewPacks+1 of them. Like a cursor, it reads only the blocks
+// that have keys of that stream. Otherwise it could fail on another stream's damaged block, which
+// salvager.findDamageAtCuts does not look for.
 func fewKeys(b *pebble.Batch, stream replication.StreamID, low, high replication.EntryID) (keys [][]byte, err error) {
 	it, err := b.NewIter(&pebble.IterOptions{
 		LowerBound: format.AppendEntryKey(nil, stream, low), UpperBound: keyAfter(format.AppendEntryKey(nil, stream, high)),

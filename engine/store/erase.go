@@ -151,8 +151,9 @@ func (f *filling) leftovers(stream replication.StreamID, low, high replication.E
 	return rest, errors.Join(err, c.close())
 }
 
-// PackStart returns the first entry of the stored pack that contains entry id. It returns id if there is no such
-// pack, or the pack cannot be read. Erasing the entries below the result splits no pack, and so rewrites nothing.
+// PackStart returns the first entry of the stored pack that contains entry id. It returns id if there is no such pack,
+// or the pack cannot be read. The caller can erase the entries below the result without splitting a pack, and so
+// without rewriting any entry.
 func (s *Store) PackStart(stream replication.StreamID, id replication.EntryID) replication.EntryID {
 	if s.enter() != nil {
 		return id

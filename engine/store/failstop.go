@@ -251,9 +251,9 @@ type outputFile struct {
 	full bool // a write has found no space
 }
 
-// pebbleBuffer is the size of Pebble's buffer for an output. A write of at most this size may be the last write to
-// its file, and Pebble (v2.1.7) panics if the last write to a blob file fails. So such a write may use the spare
-// bytes, and never reports an error.
+// pebbleBuffer is the size of Pebble's buffer for an output. A write of at most this size may be the last write to its
+// file, and Pebble (v2.1.7) panics if the last write to a blob file fails. So such a write may use the space that
+// compactionRoom keeps free, and never reports an error.
 const pebbleBuffer = 4 << 10
 
 func (f *outputFile) Write(p []byte) (n int, err error) {

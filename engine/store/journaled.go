@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// journaled is the write path of a store that has a journal. It logs each change, and then applies it to the open
-// packs or to Pebble. The package comment lists its rules.
+// journaled is the write path of a store that has a journal. It logs each change, and then applies it to Pebble or, for
+// an append, to the stream's unfinished pack in memory (openPacks). The package comment lists its rules.
 type journaled struct {
 	store       *Store
 	dir         journal.Dir
@@ -35,8 +35,8 @@ const maxUnawaited = 1 << 20
 
 // submit adds c to the journal, and makes it visible. Store.writing must be held.
 //
-// An empty change with a sync is a probe of the disk. It gets a record too, because the writer does not touch the disk
-// while all records are durable.
+// An empty change with a sync is a probe of the disk. It gets a record too. Without a new record, the journal's writer
+// would have nothing to sync, and would not touch the disk.
 func (j *journaled) submit(c *format.Change, sync bool) (node.Pending, error) {
 	if sync || !c.IsEmpty() {
 		size := j.writer.Append(c.AppendTo)

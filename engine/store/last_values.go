@@ -13,8 +13,8 @@ import (
 // memory for all running replicas. If a damaged block held states or commits, they are rewritten from here: see
 // valueCopier.
 //
-// nil means that there is no such value, and lostValue that it could not be read. The next state reuses the memory
-// of the last one, so it may be read only while Store.writing is held.
+// nil means that there is no such value, and lostValue that it could not be read. A new state overwrites the memory of
+// the previous one, so the field state may be read only while Store.writing is held.
 type lastValues struct{ state, commit []byte }
 
 // lostValue takes the place of a state or a commit that may have been lost with a damaged block. It marks the replica
@@ -22,8 +22,8 @@ type lastValues struct{ state, commit []byte }
 // been stored here, and its replica would start again without its promises. Drop removes a lostValue, and so does the
 // next write of a replica that is still running.
 //
-// lostValue is an invalid value, and not a record of its own, because earlier releases must not trust such a replica
-// either: their decoders refuse any value of less than nine bytes as damaged.
+// Earlier releases must not trust such a replica either, and they would ignore a new kind of record. So lostValue is
+// simply an invalid value: their decoders refuse any value of less than nine bytes as damaged.
 var lostValue = []byte{}
 
 // remember keeps what Load has read of a stream. It does nothing after the store's first write, because the stream

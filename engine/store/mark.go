@@ -13,8 +13,9 @@ import (
 // restart continues it, so it needs no write of its own. Before the journal existed, the mark was Pebble's sequence
 // number, and the record numbers continue from there.
 
-// Mark returns the mark after the newest durable batch of Apply, or 0 before the first. The mark has risen by the
-// time that Wait returns. SetMeta does not raise it, or nodes that store each other's marks would never be idle.
+// Mark returns the mark after the newest durable batch of Apply, or 0 before the first. The mark has risen by the time
+// that Wait returns. SetMeta does not raise it. Nodes store each other's marks, so each such write would otherwise
+// cause another one, and the nodes would never be idle.
 func (s *Store) Mark() incarnation.Mark { return incarnation.Mark(s.mark.Load()) }
 
 // FoundMark returns the mark at which Open found the directory. It is not below any that Mark has returned

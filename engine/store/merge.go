@@ -15,9 +15,10 @@ import (
 
 // merger merges small blob files, and their tables, in the background.
 //
-// Each checkpoint makes a blob file and a table, however little was appended. Pebble never joins blob files, and it
-// has no reason to compact the tables of a stream, whose keys do not overlap. So a quiet node would collect 144 of
-// each a day. The merger works in passes over all small files, and a pass consists of rounds:
+// Each checkpoint makes a blob file and a table, however little was appended. Pebble never joins blob files, and it has
+// no reason to compact the tables of a stream, whose keys do not overlap. So a quiet node, with a checkpoint every ten
+// minutes, would collect 144 blob files and 144 tables a day. The merger works in passes over all small files, and a
+// pass consists of rounds:
 //
 //  1. The live packs of some files are written to the memtable again, unchanged: see packCopier.
 //  2. A flush puts them into one blob file.
@@ -29,9 +30,9 @@ type merger struct {
 	cancel context.CancelFunc
 	runs   sync.WaitGroup
 
-	// The field remaining is how many small files the last pass has left, such as the last file of each hot stream.
-	// They do not count towards the next pass, which would otherwise start at once. Only the method run uses this
-	// field.
+	// The field remaining is how many small files the last pass has left, such as the last file of each stream that has
+	// files of its own (hotStreams). They do not count towards the next pass, which would otherwise start at once. Only
+	// the method run uses this field.
 	remaining int
 }
 

@@ -59,9 +59,9 @@ func (s *Store) SetMeta(name string, value []byte) error {
 	return s.setRecord(&format.Change{Kind: format.SetRecord, Name: "user/" + name, Value: value})
 }
 
-// RefreshMeta is like SetMeta for a record that is replaced all the time. It does not ask for an early seal of the
-// journal, which saves a write to the disk. In return, damage to the new value can look like a torn write for about a
-// second longer (seal.go).
+// RefreshMeta is like SetMeta for a record that is replaced all the time. It saves a write to the disk, because it does
+// not ask the store to record soon how far the journal is synced. In return, damage to the new value can look like a
+// torn write for about a second longer (seal.go).
 func (s *Store) RefreshMeta(name string, value []byte) error {
 	return s.setRecord(&format.Change{Kind: format.SetRecord, Name: "user/" + name, Value: value, Refresh: true})
 }

@@ -14,9 +14,9 @@ import (
 // Pebble's cost is per key, and with many streams a batch has only one entry for each stream. So appends are
 // collected here until they fill a pack.
 //
-// An open pack lies above all entries that Pebble has of its stream. Any write other than an append closes it first.
-// So Pebble always has a stream as it was at some earlier time, and the code that deletes, reclaims and salvages needs
-// to know nothing of open packs.
+// The entries of an open pack have higher ids than all entries that Pebble has of the same stream. Any write other than
+// an append first closes the pack, which moves its entries to Pebble. So Pebble always has a stream as it was at some
+// earlier time, and the code that deletes, reclaims and salvages needs to know nothing of open packs.
 //
 // Only the holder of Store.writing changes open packs, so it reads them without mu.
 type openPacks struct {

@@ -26,8 +26,8 @@ type Config struct {
 
 	CacheBytes    int64  // size of the cache for blocks, which also uses what the memtables leave free; 0 is 64 MiB
 	MemTableBytes uint64 // size of a memtable, which collects writes before they go into a table; 0 is 64 MiB, or less on a small disk
-	// MaxMemTableBytes, if not 0, lowers MemTableBytes to save memory. The ballast keeps its size, since a start may
-	// have to replay the journal of a process that had more memory.
+	// MaxMemTableBytes, if not 0, lowers MemTableBytes to save memory. The ballast, the file that reserves disk space
+	// for a replay, keeps its size, since a start may have to replay the journal of a process that had more memory.
 	MaxMemTableBytes uint64
 
 	FileBytes uint64 // usual size of a new table or blob file; 0 is 8 MiB
@@ -107,8 +107,9 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// wait. A flush of 64 MiB takes about a tenth of a second.
 		MemTableStopWritesThreshold: maxMemTables,
 		// With many streams, a compaction rewrites nearly all keys of the next level, however few keys it adds. So L0
-		// collects 24 flushes, which is half of this threshold. The level below it is about as large, counting the
-		// values. A larger level would be rewritten more often, and a smaller one would need more levels.
+		// should collect many flushes before it is compacted. It collects 24, which is half of this threshold. The
+		// level below L0 is about as large, counting the values. A larger level would be rewritten more often, and a
+		// smaller one would need more levels.
 		L0CompactionThreshold:     48,
 		L0CompactionFileThreshold: 2000,
 		L0StopWritesThreshold:     math.MaxInt32, // see level0
@@ -127,9 +128,9 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 			return 1, 2
 		},
 		MaxOpenFiles: cmp.Or(c.OpenFiles, 4096),
-		// A start reads the whole manifest, and each checkpoint adds to it. Pebble's own limit is 128 MiB. The
-		// manifest of a large database may exceed this limit, because Pebble replaces it only after as many files
-		// have changed as the database has.
+		// A start reads the whole manifest, and each checkpoint adds to it. Pebble's own limit is 128 MiB. The manifest
+		// of a large database may still exceed the limit set here, because Pebble replaces a manifest only once the
+		// number of changed files reaches the number of files in the database.
 		MaxManifestFileSize: min(1<<20, int64(c.MemTableBytes)/8),
 
 		BytesPerSync: 1 << 20,
@@ -176,7 +177,8 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 // node from opening. States and commits are kept apart, so that the last key of a table of states shows which streams
 // it can have held: see valueCopier.
 //
-// Only the values of entries go into blob files. Hot streams have files of their own: see hotStreams.
+// Only the values of entries go into blob files. Streams that receive many bytes have files of their own: see
+// hotStreams.
 func spanPolicy(hot *hotStreams) pebble.SpanPolicyFunc {
 	return func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		for _, space := range []byte{format.StateSpace, format.CommitSpace, format.EntrySpace} {

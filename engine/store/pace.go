@@ -33,8 +33,8 @@ const (
 	minRun = 2 * time.Millisecond
 	// maxPause limits a pause, so that the work makes progress on a busy machine.
 	maxPause = 40 * time.Millisecond
-	// idleAfter is the time without a batch after which background work stops making way for appends. So a flush also
-	// runs at full speed while a caller waits for it and blocks new batches.
+	// idleAfter is the time without a batch after which background work stops making way for appends. A caller that
+	// waits for a flush may block new batches, so that flush soon runs at full speed too.
 	idleAfter = 20 * time.Millisecond
 )
 

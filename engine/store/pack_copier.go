@@ -22,8 +22,9 @@ type packCopier struct {
 	readBytes uint64     // of their values
 	unflushed uint64     // bytes written since the last flush
 
-	// The field deleted holds the keys that need setAgain. Using setAgain for all keys would make tableDeletions list
-	// all of them for ever.
+	// The field deleted holds the keys that some table lists in its property tableDeletions. Only these keys are
+	// written with setAgain, which keeps them listed. Using setAgain for all keys would make the tables list all of
+	// them for ever.
 	deleted map[packKey]bool
 }
 
@@ -61,7 +62,8 @@ func (c *packCopier) copy(ctx context.Context, span pebble.KeyRange, files map[b
 	return c.store.flush()
 }
 
-// add reads the pack at an iterator's key. It flushes before the copies fill a memtable, for which appends would wait.
+// add reads the pack at an iterator's key. It flushes before the copies fill a memtable, because appends would have to
+// wait if the memtables were full.
 func (c *packCopier) add(it *pebble.Iterator) error {
 	file := blobOf(it)
 	value, err := c.store.files.valueOf(it)

@@ -22,7 +22,7 @@ const (
 	// maxCompacted limits the size of the tables in one span of the compactor, since other compactions wait for that
 	// span.
 	maxCompacted = 32 << 20
-	// minCut is the size of the smallest table without blob files that is worth a cut.
+	// minCut is the size of the smallest table without blob files that is worth excising: see reclaimer.cut.
 	minCut = 64 << 10
 
 	// restPerMiB is how long reclaim rests for each MiB of tables that it has had compacted. The compaction takes
@@ -38,11 +38,11 @@ type reclaimer struct {
 	restUntil time.Time // reclaim waits until then, unless the disk is nearly full; space.mu guards it
 }
 
-// reclaim frees the space of dead entries, if at least the given number of bytes has died since the last time. If
-// bytes is 0, any dead entry is enough.
+// reclaim frees the space of dead (trimmed or dropped) entries, if their size has grown by at least the given number of
+// bytes since the last time. If bytes is 0, any dead entry is enough.
 //
-// reclaim first cuts out the tables that hold only dead entries. That needs no free space, and frees their blob files
-// too. The other dead keys share tables with live ones, and have to be compacted.
+// reclaim first cuts out (excises) the tables that hold only dead entries. That needs no free space, and frees their
+// blob files too. The other dead keys share tables with live ones, and have to be compacted.
 func (r *reclaimer) reclaim(bytes uint64) {
 	s := r.store
 	for _, d := range s.trims.unmeasured() {
@@ -165,9 +165,9 @@ func (r *reclaimer) warnKept(err error) {
 	}
 }
 
-// cut deletes the tables that hold only entries of a stream up to the entry id dead, without reading them. It only
-// frees space, and never changes what readers see: it returns an error unless a batch has already deleted all these
-// entries.
+// cut deletes the tables that hold nothing but the stream's entries with an id <= dead, without reading those tables.
+// It only frees space, and never changes what readers see: it returns an error unless a batch has already deleted all
+// these entries.
 //
 // A crash cannot remove the entries but lose the state that records the trim. The range deletion and that state are
 // in the same memtable, or already in tables, and Pebble flushes a memtable that overlaps the range before it cuts.

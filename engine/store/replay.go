@@ -35,8 +35,8 @@ func (j *journaled) check() (next journal.Start, err error) {
 	return j.dir.Check(saved, uint64(sealed.Of(saved.Journal)))
 }
 
-// recover applies the changes that the method check has found (S3), and makes a new checkpoint. A store that is
-// read-only keeps them in a batch that it never commits.
+// recover applies the changes that the method check has found (S3), and makes a new checkpoint. A read-only store keeps
+// the changes in a batch that it never commits.
 func (j *journaled) recover(next journal.Start) error {
 	s := j.store
 	s.found = incarnation.Mark(next.Record)

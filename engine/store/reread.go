@@ -16,8 +16,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A running store hides damage: scans get blocks from the cache, the newest writes are in memory, and only Open
-// reads the log and the manifest. The methods here read the files themselves. They replace a damaged file, and a scan
+// A running store hides damage: scans get blocks from the cache, the newest writes are in memory, and only Open reads
+// the journal and the manifest. The methods here read the files themselves. They replace a damaged file, and a scan
 // then shows which entries are lost.
 
 // Reread reads the blocks with the entries from..to of a stream. It returns a CorruptError if one was damaged.
@@ -56,9 +56,9 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 // DamageFound returns how many damaged files and bad sectors have been found since the start.
 func (s *Store) DamageFound() uint64 { return s.damaged.found.Load() + s.sectors.Found() }
 
-// RereadStart reads everything that the next start needs: the stamp, the log, the manifest, the sizes of all files,
-// the node's records and the states of its replicas. It rewrites a damaged log or state from memory. For other damage
-// it returns a datadir.Error.
+// RereadStart reads everything that the next start needs: the stamp, the journal, the manifest, the sizes of all files,
+// the node's records and the states of its replicas. It rewrites a damaged journal or state from memory. For other
+// damage it returns a datadir.Error.
 func (s *Store) RereadStart() error {
 	if err := s.enter(); err != nil {
 		return err
@@ -107,8 +107,8 @@ func (s *Store) RereadStart() error {
 	return nil
 }
 
-// RereadSome reads the entries of randomly chosen tables, about twice as much as the cache can hold. In a small store
-// that is everything, and in a large store most scans reach the files anyway.
+// RereadSome reads the entries of randomly chosen tables, about twice as much as the cache can hold. In a small store,
+// that covers all tables. In a large store, most scans miss the cache, and so find damage by themselves.
 //
 // After each piece, it calls pace with the size of that piece, and stops if pace returns false. No file is open
 // during that call, so a pause does not delay the freeing of space.

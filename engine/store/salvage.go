@@ -31,9 +31,9 @@ import (
 // in memory, or by a lostValue. These substitutes are in the new table, so a crash cannot leave the loss without
 // them. Load then still reports the replica as damaged, and so do earlier releases.
 //
-// No entries change during a salvage, since Store.writing is held. Apply replaces damaged tables before its own
-// writes. A read that has failed replaces them too, and then tries again. Its entries may be intact in another table,
-// and would otherwise become a gap needlessly.
+// No entries change during a salvage, since Store.writing is held. Apply replaces damaged tables before its own writes.
+// A read that has failed replaces them too, and then tries again, because the wanted entries may be intact in another
+// table. Without the second try, the replica would needlessly fetch those entries from other members.
 type salvager struct{ store *Store }
 
 // replaceDamaged replaces the tables in which damage was found. A table that cannot be
@@ -80,7 +80,7 @@ func (v *salvager) replacedSince(gone uint64) bool {
 }
 
 // findDamageAtCuts reads the packs that the writes will split, so that a damaged table in the way is replaced first.
-// The method erase cannot keep the lower part of a pack that it cannot read.
+// Otherwise filling.erase could not read such a pack, and would lose the entries of the pack that should stay.
 func (v *salvager) findDamageAtCuts(writes []replication.Write) {
 	for i := range writes {
 		w := &writes[i]

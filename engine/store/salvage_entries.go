@@ -27,9 +27,9 @@ import (
 //  2. The writer of term 2 replaces it by another entry 7, which is committed, and is written to table B.
 //  3. The block of B is damaged. The entry in A is intact, and must never be returned.
 //
-// So such a key is in doubt, and its entries are copied only as far as the stream's state confirms them: see
-// verified. If the copier leaves out an entry that was not trimmed, it saves that entry's file beside the damaged
-// file.
+// So an older table's key is in doubt if the damaged block may have replaced it. The entries under that key are copied
+// only as far as the stream's state confirms them: see copiedLog.verified. If the copier leaves out an entry that was
+// not trimmed, it saves that entry's file in the directory of damaged files.
 type entryCopier struct {
 	store *Store
 	span  pebble.KeyRange
@@ -309,8 +309,8 @@ func newCopiedLog(s *Store, stream replication.StreamID) (*copiedLog, error) {
 	return l, nil
 }
 
-// endLogsBefore finishes the logs of the streams whose ids are lower than the parameter next, including logs of which
-// nothing was copied. If that parameter is nil, it finishes all logs.
+// endLogsBefore finishes the logs of the streams with an id < *next, or all logs if next is nil. That includes logs of
+// which nothing was copied. To finish a log is to store an unreadable entry at its end, if that end is lost.
 func (c *entryCopier) endLogsBefore(next *replication.StreamID) error {
 	for ; len(c.streams) > 0 && (next == nil || c.streams[0] < *next); c.streams = c.streams[1:] {
 		if c.log == nil || c.log.stream != c.streams[0] {

@@ -12,9 +12,9 @@ import (
 )
 
 // valueCopier copies the states and commits of a damaged table. Values that cannot be read are rewritten from memory.
-// If a stream's values are not in memory either, its replica is not running, and a lostValue keeps it from ever
-// running again. The ids of such streams are lost with their keys. So every id in the damaged range gets a lostValue,
-// whether or not that stream was ever stored here.
+// If a stream's values are not in memory either, its replica is not running, and a lostValue keeps it from ever running
+// again. The keys are lost too, so the copier cannot tell which streams the damaged range had. Therefore every id in
+// that range without values in memory gets a lostValue, whether or not that stream was ever stored here.
 type valueCopier struct {
 	store *Store
 	table *damagedFile

@@ -79,12 +79,13 @@ func (s *scheduler) idle() bool {
 	return s.running == 0 && s.freeLocked()
 }
 
-// ifPebbleIsFirst calls the function cancel if the next compaction is an automatic one, which Pebble runs before all
-// manual ones. Only then is it safe to cancel a manual compaction, because Pebble (v2.1.7) remembers its next
-// compaction, and panics if that one was cancelled.
+// ifPebbleIsFirst calls cancel if it is safe to cancel a waiting manual compaction. Pebble (v2.1.7) remembers which
+// compaction it will run next, and panics if that one was cancelled. So cancelling is safe only while the next
+// compaction is an automatic one, which Pebble runs before all manual ones.
 //
-// While a compaction waits, Pebble picks a new one only when it is asked while the mutex granting is held. So the
-// function cancel must not return before the manual compaction has left Pebble's queue.
+// While a compaction waits, Pebble picks its next one only when the scheduler asks, and the scheduler asks only under
+// the mutex granting. ifPebbleIsFirst holds that mutex until cancel returns. So cancel must not return before the
+// manual compaction has left Pebble's queue.
 func (s *scheduler) ifPebbleIsFirst(cancel func()) {
 	s.granting.Lock()
 	defer s.granting.Unlock()

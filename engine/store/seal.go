@@ -33,8 +33,7 @@ func (s *sealer) changed(urgent bool) {
 	}
 }
 
-// start starts the goroutine that calls seal. When that function is called with the argument false, it may leave out
-// the changes that no caller has asked to sync.
+// start starts the goroutine that calls seal. seal(false) may leave out the changes that no caller has asked to sync.
 func (s *sealer) start(period time.Duration, seal func(all bool)) {
 	s.quit, s.done = make(chan struct{}), make(chan struct{})
 	go s.run(period, seal)

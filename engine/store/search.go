@@ -17,8 +17,8 @@ const (
 	nothing              // the stream ends below that entry
 )
 
-// search looks for a readable entry above the parameter bad, and no higher than the parameter high. It takes ever
-// larger steps while it finds damage, and then halves the distance when it has gone beyond the end.
+// search looks for a readable entry with bad < id <= high. It takes ever larger steps while it finds damage, and
+// switches to a binary search once it has gone beyond the stream's end.
 func search(bad, high, stride replication.EntryID, look func(replication.EntryID) (probeResult, error)) (found bool, err error) {
 	for beyond := false; bad < high; {
 		to := bad + (high-bad+1)/2

@@ -12,8 +12,8 @@ import (
 )
 
 // separation controls Pebble's value separation. A flush writes the packs to blob files, and only their keys to tables.
-// Compactions merge the keys and leave the packs where they are, so a pack is written once after the log, however
-// many streams there are.
+// Compactions merge the keys and leave the packs where they are, so apart from the journal a pack is written only once,
+// however many streams there are.
 //
 // Pebble deletes a blob file when no key refers to it. If a file holds both trimmed and live entries, Pebble rewrites
 // it without the trimmed ones once there is enough such garbage.
@@ -51,8 +51,8 @@ const (
 	maxRestAfterNoGain = 5 * time.Minute
 )
 
-// spaceChecked sets the share of garbage that is tolerated, according to the free space. On a large disk, even a
-// hundredth can be more than the reserve.
+// spaceChecked sets the share of garbage that is tolerated, according to the free space. The share also depends on the
+// reserve, because on a large disk even maxGarbageDiskLow could tolerate more garbage than the reserve holds.
 func (s *separation) spaceChecked(now node.Space) {
 	var share float64
 	if now.Room != node.RoomEnough {

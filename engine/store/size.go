@@ -52,8 +52,8 @@ func (s *Store) SizeOf(stream replication.StreamID, from, to replication.EntryID
 }
 
 // SeekSize returns the start of the longest suffix of from..to whose compressed size fits in bytes. If no suffix fits,
-// it returns the parameter to. The result depends only on the stream's own entries, and not on the files that hold
-// them.
+// it returns the last id of the range. The result depends only on the stream's own entries, and not on the files that
+// hold them.
 func (s *Store) SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
 	if err := s.enter(); err != nil {
 		return 0, err
@@ -78,8 +78,8 @@ func (s *Store) SeekSize(stream replication.StreamID, from, to replication.Entry
 	return min(max(beyond+1, from), to), nil
 }
 
-// withStretches calls the function use with the stretches of a stream. The stretches are incomplete if measuring them
-// would have read more bytes than the parameter effort allows.
+// withStretches calls use with the stretches of a stream, which are ranges of its entries with their sizes. The list is
+// incomplete if measuring all of them would have read more than effort bytes.
 func (s *Store) withStretches(
 	stream replication.StreamID, effort int, use func(m *sizer, all []stretch, complete bool) error,
 ) error {

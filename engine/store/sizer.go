@@ -20,8 +20,8 @@ type sizer struct {
 	it     *pebble.Iterator // an iterator over the stream's entries
 }
 
-// total estimates the compressed size of the stretches. It samples at most three of them, and also uses the samples
-// of earlier calls.
+// total estimates the compressed size of the stretches, which are measured ranges of the stream (stretches.go). It
+// samples at most three of them, and also uses the samples of earlier calls.
 func (m *sizer) total(all []stretch) (uint64, error) {
 	var plain, sampled, compressed uint64
 	for i := range all {
@@ -66,7 +66,7 @@ func (m *sizer) totalWithin(all []stretch, from, to replication.EntryID) (uint64
 	return scale(size, plain-min(plain, outside), plain), err
 }
 
-// bytesBefore returns the plain size of the entries that precede an entry in its pack.
+// bytesBefore returns the uncompressed size of the entries that precede an entry in its pack.
 func (m *sizer) bytesBefore(id replication.EntryID) (uint64, error) {
 	if !m.it.SeekGE(format.AppendEntryKey(nil, m.stream, id)) {
 		return 0, m.it.Error()
@@ -82,8 +82,8 @@ func (m *sizer) bytesBefore(id replication.EntryID) (uint64, error) {
 	return 0, err
 }
 
-// fitUpTo adds up the sizes of the entries downwards, starting at the entry given by the parameter to. It returns the
-// highest entry that does not fit into limit, or 0 if all of them fit.
+// fitUpTo adds up the sizes of the entries downwards, starting at the entry with the id to. It returns the highest
+// entry that does not fit into limit, or 0 if all of them fit.
 func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (beyond replication.EntryID, err error) {
 	var plain uint64
 	for _, st := range all {

@@ -91,8 +91,8 @@ func (s *Store) CheckSpace() node.Space {
 	return now
 }
 
-// measureSpace reads the backlog before the free space. If a flush ends in between, its bytes then count twice; in
-// the other order they would not count at all.
+// measureSpace reads the backlog (the bytes that are not flushed yet) before it reads the free space. If a flush ends
+// in between, its bytes then count twice. In the other order they would not count at all.
 func (s *Store) measureSpace(before node.Room) (node.Space, error) {
 	now := node.Space{Reserve: s.space.reserve, Lent: s.space.ballast.Missing()}
 	maxBacklog := uint64(s.config.maxBacklog())
@@ -115,7 +115,8 @@ func (s *Store) measureSpace(before node.Room) (node.Space, error) {
 	return now, err
 }
 
-// flushLater begins a flush. After it Pebble also looks for files to compact or rewrite, which it does not do while idle.
+// flushLater begins a flush, and does not wait for it. An idle Pebble does not look for files to compact or rewrite, so
+// a flush also serves to make it look.
 func (s *Store) flushLater() {
 	s.pace.rangeDeletions.Store(0)
 	if _, err := s.db.AsyncFlush(); err != nil {
@@ -198,7 +199,8 @@ func defaultReserve(total uint64) uint64 {
 // maxWorkingSpace limits the part of the ballast that is for the small writes and compactions after a start.
 const maxWorkingSpace = 64 << 20
 
-// ballastSize returns the size of the ballast: enough to flush the largest backlog (S5), and then to trim.
+// ballastSize returns the size of the ballast, the file that is deleted to let a node start on a full disk. It must
+// free enough space to replay and flush the largest backlog (S5), and then to trim.
 func ballastSize(c *Config, reserve uint64) uint64 {
 	return uint64(c.maxBacklog()) + min(maxWorkingSpace, reserve/4)
 }

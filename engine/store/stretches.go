@@ -12,9 +12,10 @@ import (
 
 // stretch is a range of a stream's packs, with their size.
 //
-// Pebble cannot tell how large a stream is if it shares tables with others: it divides their values by the number of
-// keys, so a stream of small entries would be charged for the large ones of its neighbor, and be trimmed for them.
-// But each key has the length of its value. The store adds these up once, and remembers the sums.
+// Pebble cannot tell how large a stream is if the stream shares tables with others, because it spreads a table's values
+// evenly over the table's keys. A stream of small entries would be charged for the large entries of its neighbor, and
+// retention would trim it too far. But each key records the length of its value. The store adds these lengths up once,
+// and remembers the sums.
 type stretch struct {
 	first, last replication.EntryID // the keys of its first and last pack
 	plain       uint64
@@ -25,8 +26,8 @@ func (st *stretch) add(last replication.EntryID, bytes uint64) {
 	st.last, st.plain, st.compressed = last, st.plain+bytes, 0
 }
 
-// extend adds a pack to the last stretch, or to a new one if the last stretch would become larger than both the
-// parameter limit and a block.
+// extend adds a pack to the last stretch. It begins a new stretch instead if the last one would exceed max(limit,
+// blockBytes).
 func extend(all []stretch, last replication.EntryID, bytes, limit uint64) []stretch {
 	if n := len(all); n == 0 || all[n-1].plain+bytes > max(blockBytes, limit) {
 		all = append(all, stretch{first: last})

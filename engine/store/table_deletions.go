@@ -13,9 +13,9 @@ import (
 )
 
 // tableDeletions names a property of tables: the list of keys that the table deletes one by one. The store deletes a
-// key before it sets it again, and Pebble records that in the kind of the new key. So a lost block can have replaced
-// a key of an older table only if this property lists that key. Older releases ignore the property, and their tables
-// do not have it.
+// key before it sets it again, and Pebble records that in the kind of the new key. So the list also has every key that
+// the table overwrites. If a block of the table is lost, it can have replaced a key of an older table only if the list
+// has that key. Older releases ignore the property, and their tables do not have it.
 //
 //	| Pebble's number of the property 1 | [stream | entry], both uvarint
 const tableDeletions = "walle.deleted"
@@ -25,8 +25,9 @@ type packKey struct {
 	last   replication.EntryID
 }
 
-// setAgain replaces the value of a key. A plain Set would not do, even for the same entries: a compaction that merges
-// it with the previous version drops that version's kind, and so forgets that a deleted pack may lie in a lower level.
+// setAgain replaces the value of a key. It deletes the key first, so that tableDeletions lists the key. A plain Set
+// would not do, even for the same entries. A compaction that merges a plain Set with the previous version drops that
+// version's kind, and so forgets that a deleted pack may lie in a lower level.
 func setAgain(b *pebble.Batch, key, value []byte) error {
 	return errors.Join(b.Delete(key, nil), b.Set(key, value, nil))
 }

@@ -221,8 +221,8 @@ func (r *tableReader) mayHaveReplaced(key sstable.InternalKey) bool {
 	return r.lostDeletions || (has || r.ends == nil) && r.hasLost(stream, id, id)
 }
 
-// mayHaveDeleted is like mayHaveReplaced, but considers only deletions, with or without a new value. Only those can
-// change an entry.
+// mayHaveDeleted is like mayHaveReplaced, but considers only deletions, with or without a new value. The store deletes
+// a key before it gives the key other entries, so a plain Set cannot have changed an entry.
 func (r *tableReader) mayHaveDeleted(key sstable.InternalKey) bool {
 	stream, id := format.SplitEntryKey(key.UserKey)
 	return r.mayHaveReplaced(key) && (r.lostDeletions || r.deleted == nil || r.deleted[packKey{stream, id}])

@@ -18,7 +18,7 @@ import (
 type trims struct {
 	mu    sync.Mutex // guards below
 	dead  map[replication.StreamID]deadEntries
-	grown bool   // entries have died since the last takeGrowth
+	grown bool   // entries were trimmed or dropped since the last takeGrowth
 	died  uint64 // their bytes
 	wrote bool   // entries have been written since the start
 
@@ -132,7 +132,8 @@ func (t *trims) measure(stream replication.StreamID, dead replication.EntryID, b
 	}
 }
 
-// uncount forgets the count of a stream, since a cut has freed an unknown part of it.
+// uncount forgets the bytes that countDying has counted for a stream, after reclaimer.cut has freed an unknown part of
+// them.
 func (t *trims) uncount(stream replication.StreamID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -147,7 +148,7 @@ func (t *trims) setLocked(d deadEntries) {
 	t.dead[d.stream] = d
 }
 
-// takeGrowth reports whether at least the given number of bytes has died since it last returned true.
+// takeGrowth reports whether at least the given number of bytes was trimmed or dropped since it last returned true.
 func (t *trims) takeGrowth(bytes uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

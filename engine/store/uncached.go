@@ -13,7 +13,8 @@ import (
 type uncachedReader struct{ blobs *blobReader }
 
 // newUncachedReader must be called before the scan's iterator is opened. Pebble rewrites blob files without their
-// deleted values, so a later layout could lack a value that the iterator still sees. An earlier one can only lack whole files.
+// deleted values, so a list of files (layout) that is newer than the iterator could lack a value that the iterator
+// still sees. An older list can only lack whole files, and the scan then reads through its iterator.
 func (f *files) newUncachedReader() uncachedReader {
 	l, err := f.layoutOf(noKeys)
 	if err != nil {

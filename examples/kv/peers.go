@@ -19,7 +19,8 @@ import (
 // flushTimeout keeps a home that hangs from holding up the checkpoints of other partitions.
 const flushTimeout = 10 * time.Second
 
-// checkpoint needs no reference, since every instance knows the homes. While a home is down, the log is not trimmed.
+// checkpoint makes the partition durable on both homes. It returns no reference to the data, since every instance knows
+// the homes. While a home is down, the log is not trimmed.
 func (p *partition) checkpoint(ctx context.Context, at client.Position) (client.Position, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()

@@ -20,8 +20,9 @@ type database struct {
 // update runs fn as one transaction, and returns when its changes are on a majority of the nodes. It works only on the
 // leader. If it fails with any error but client.ErrUnknown, fn had no effect.
 //
-// SQLite writes to a draft, so the local file never holds a page that is not in the log, and a failed commit leaves
-// nothing to undo. The replica runs one update at a time, and applies nothing meanwhile.
+// SQLite writes to a draft, an overlay of changed pages in memory. So the local file never holds a page that is not in
+// the log, and a failed commit leaves nothing to undo. The replica runs one update at a time, and applies nothing
+// meanwhile.
 func (db *database) update(ctx context.Context, fn func(*sqlite3.Conn) error) error {
 	return db.replica.Update(ctx, func(commit func([]byte) (client.Position, error)) error {
 		draft, err := db.cache.newDraft()

@@ -28,7 +28,8 @@ func (b Backup) BytesAfter(id int64) int64 {
 	return b.Bytes / (b.Data.Last - b.Data.First + 1) * (b.Data.Last - id)
 }
 
-// Upload is a backup that is complete in a server's spool, and not listed yet. Its WAL.Last and Time are not set.
+// Upload is a backup that is complete in a file on its server (the spool), and not listed in State.Backups yet. Its
+// WAL.Last and Time are not set.
 type Upload struct {
 	Backup
 	Server string `json:"server"`
@@ -62,16 +63,17 @@ func Keep(backups []Backup, horizon time.Time) []Backup {
 	return backups
 }
 
-// Covers reports whether backups reach back to horizon. Only then may both streams be trimmed up to the first of them
-// (P8): they may hold older backups that are no longer listed.
+// Covers reports whether backups reach back to horizon. Only then may the streams of backups and of WAL be trimmed up
+// to the first of these backups (P8). Otherwise a restore may need an older backup that the streams still hold,
+// although it is no longer listed.
 func Covers(backups []Backup, horizon time.Time) bool {
 	return len(backups) > 0 && !backups[0].Time.After(horizon)
 }
 
-// RetryAt returns when the next backup may begin after interrupted uploads, whose entries were appended between the
-// two given times. Each interrupted upload takes space, and may be what brought its primary down. So the delay equals
-// the time for which uploads have been failing, up to limit. The delay thus doubles with each failure, even across
-// failovers.
+// RetryAt returns when the next backup may begin after interrupted uploads, whose entries were appended between the two
+// given times. Each interrupted upload takes space, and may be what brought its primary down. So retries have to slow
+// down. The delay equals the time for which uploads have been failing, up to limit. It thus doubles with each failure,
+// even across failovers.
 func RetryAt(first, last time.Time, limit time.Duration) time.Time {
 	return last.Add(min(last.Sub(first), limit))
 }

@@ -26,9 +26,9 @@ type Directory struct {
 	Past wal.Past
 }
 
-// hasForeignWAL detects that PostgreSQL has run without the supervisor, in cases that the seal does not reveal
-// (P12). It relies on two rules that hold under a supervisor of any release. A server commits only on the timeline
-// that its own promotion began (P3), and it recycles no WAL that the stream lacks (P7).
+// hasForeignWAL detects that PostgreSQL has run without the supervisor, in cases that the file standby.signal (see
+// Seal) does not reveal (P12). It relies on two rules that hold under a supervisor of any release. A server commits
+// only on the timeline that its own promotion began (P3), and it recycles no WAL that the stream lacks (P7).
 func (d Directory) hasForeignWAL(s State) bool {
 	return d.Past.Restarted || d.Past.Recycled > Common(s, d)
 }

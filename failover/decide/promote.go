@@ -31,8 +31,8 @@ const (
 	FarBehind  Obstacle = "it is far behind"
 )
 
-// Obstacle returns what keeps the standby from campaigning, or "". A standby can replay without the claim, so one
-// that is far behind leaves the claim to any server that gets near the end first.
+// Obstacle returns what keeps the standby from campaigning, or "". A standby that is far behind does not campaign. It
+// can replay without the claim, and another server may get near the end first.
 func (me Standby) Obstacle(s State) Obstacle {
 	switch {
 	case me.Priority == 0:
@@ -58,9 +58,9 @@ func Overtaken(s State, me Standby, others []Standby) bool {
 // each.
 type Yields map[string]wal.Timeline
 
-// Yield reports whether a standby that has won the claim should leave it to a better standby, and records the
-// decision. Each better server gets only one chance on a timeline, because it may be dead. While failovers are
-// paused, only the pinned server keeps the claim. Any choice is safe (P4).
+// Yield reports whether a standby that has won the claim should leave it to a better standby, and records the decision.
+// Each better server gets only one chance on a timeline, because it may be dead. While failovers are paused, only the
+// server in State.Pinned keeps the claim. Any choice is safe (P4).
 func (y Yields) Yield(s State, me Standby, others []Standby) bool {
 	if s.Pinned != "" {
 		return s.Pinned != me.Name

@@ -11,7 +11,7 @@ type Replay struct {
 	AtEnd          bool  // the replay has not moved, and is at the stream's last whole record
 	Busy           bool  // the replay is paused, or waits for something other than WAL
 	Full           bool  // its disk is full
-	Opened, Closed int64 // how many connections to the feed the standby has opened and closed so far
+	Opened, Closed int64 // how many connections for WAL the standby has opened and closed so far
 }
 
 // Stall summarizes the observations (looks) since a replay last moved (P11). It counts looks instead of measuring

@@ -2,9 +2,9 @@ package decide
 
 // Seal says what the supervisor expects to find in a directory's standby.signal.
 //
-// PostgreSQL writes no WAL of its own while that file exists, and a promotion deletes it. So the supervisor writes
-// its own text into the file, and keeps the file even on the primary. As long as the text is there, nobody else
-// has run the directory as a primary.
+// PostgreSQL writes no WAL of its own while that file exists, and a promotion deletes it. So the supervisor writes its
+// own text into the file, and keeps the file even on the primary. As long as the text is there, the directory has not
+// run as a primary without the supervisor.
 type Seal string
 
 // The states of the seal.

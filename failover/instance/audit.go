@@ -86,9 +86,10 @@ func (s *Server) CheckConfig(ctx context.Context) error {
 	return nil
 }
 
-// rehearseStart has PostgreSQL check its settings against each other, and load its libraries and certificates,
-// without starting a server. PostgreSQL does that only after it has locked a data directory. So it is given a
-// second directory, which links to everything except the running server's lock file.
+// rehearseStart has PostgreSQL check its settings against each other, and load its libraries and certificates, without
+// starting a server. PostgreSQL does that only after it has locked a data directory, and the running server has locked
+// the real one. So PostgreSQL is given a second directory, which links to everything except the running server's lock
+// file.
 func (in *Instance) rehearseStart(ctx context.Context) error {
 	// A sibling of the data directory, because relative paths may lead out of that directory.
 	links := in.private + "-check"

@@ -45,8 +45,8 @@ func (in *Instance) inspect(ctx context.Context, d decide.Directory) (decide.Dir
 	if err := in.releaseStaleLocks(""); err != nil {
 		return d, err
 	}
-	// To show this setting, PostgreSQL locks the directory, and that fails while backends of a killed postmaster are
-	// left. They could still add to the WAL.
+	// Make sure that no backends of a killed postmaster are left, since they could still add to the WAL. To show this
+	// setting, PostgreSQL locks the directory, which fails while such backends exist.
 	if _, err := in.show(ctx, "data_checksums"); err != nil {
 		if !d.Member {
 			err = in.Refuse(err)

@@ -95,7 +95,7 @@ func (in *Instance) socket(port int) string {
 	return filepath.Join(in.private, fmt.Sprint(".s.PGSQL.", port))
 }
 
-// ListenFeed opens the socket from which the server gets its WAL.
+// ListenFeed opens the socket of the feed, through which the supervisor sends the stream's WAL to the server.
 func (in *Instance) ListenFeed() (net.Listener, error) {
 	if err := remove(in.socket(feedPort)); err != nil {
 		return nil, err

@@ -49,19 +49,20 @@ func (in *Instance) Isolate() (func(), error) {
 	return func() { _ = os.Remove(rules) }, os.WriteFile(rules, []byte("local all all reject\n"), 0o600)
 }
 
-// StartUnfed starts a standby without a feed, so that it has only its own WAL. The standby recycles none of that
-// WAL, because the stream may lack some of it.
+// StartUnfed starts a standby that gets no WAL from the stream, so that it has only its own WAL. The standby recycles
+// none of that WAL, because the stream may lack some of it.
 func (in *Instance) StartUnfed(ctx context.Context) (*Server, error) {
 	return in.start(ctx, "primary_conninfo=", keepAllWAL, "wal_retrieve_retry_interval=1h")
 }
 
-// Start starts the server as a standby of the feed, and does not wait for it.
+// Start starts the server as a standby that gets the stream's WAL from the supervisor (ListenFeed). It does not wait
+// for the server.
 func (in *Instance) Start(ctx context.Context) (*Server, error) {
 	if in.isolated {
 		return in.start(ctx, "hot_standby=off")
 	}
 	// An operator may have kept the directory after its configuration was saved for a replacement. A later rewind or
-	// clone must not bring that copy back.
+	// clone must not restore that outdated configuration.
 	if err := os.RemoveAll(in.savedConfig()); err != nil {
 		return nil, err
 	}
@@ -203,7 +204,7 @@ func (s *Server) Promoted(ctx context.Context) bool {
 }
 
 // Hangs reports whether the server leaves a new connection unanswered for the given duration, or has stopped answering
-// in the supervisor's session. A lock causes neither symptom.
+// in the supervisor's session. A server that merely waits for a lock shows neither symptom.
 func (s *Server) Hangs(ctx context.Context, patience time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()

@@ -16,9 +16,9 @@ var errIsolated = errors.New("the server admits no sessions")
 type session struct {
 	in *Instance
 
-	// silent is set when a statement gets no answer in time, until the server answers anything. A locked catalog does
-	// not cause that, because statements have a lock_timeout. But it can block a login, so a login that times out does
-	// not count as silence.
+	// silent is set when a statement gets no answer in time, until the server answers anything. A lock on a system
+	// catalog does not set it, because statements have a lock_timeout. But such a lock can block a login, so a login
+	// that times out does not count as silence.
 	silent atomic.Bool
 
 	mu   sync.Mutex // guards conn

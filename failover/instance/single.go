@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// runSingle runs statements, one in each line, in PostgreSQL's single-user mode. That mode needs the name of some database,
-// even one that takes no connections, and each of those that initdb creates can be dropped.
+// runSingle runs statements, one in each line, in PostgreSQL's single-user mode. That mode needs the name of some
+// database, which need not accept connections. Any of the databases that initdb creates may have been dropped, so
+// runSingle tries each in turn.
 func (in *Instance) runSingle(ctx context.Context, statements string, settings ...string) (err error) {
 	for _, database := range []string{spareDatabase, "postgres", "template0"} {
 		cmd := in.Programs.command(ctx, "postgres", slices.Concat([]string{"--single"}, in.arguments(settings...), []string{database})...)

@@ -15,8 +15,8 @@ var ErrGone = errors.New("was deleted, moved or replaced while the node was runn
 // store itself would not notice. One goroutine uses a Watch.
 type Watch struct {
 	path string
-	// held has the database's directory and the journal's files, by path. They are kept open, because some file
-	// systems change the inode number of a file that no process has open.
+	// held has the database's directory and the journal's files, by path. They are kept open, because some file systems
+	// change the inode number of a file that no process has open. Such a file would look replaced.
 	held map[string]*os.File
 }
 

@@ -12,9 +12,9 @@ const commitVersion = 1
 // CommitValue is the value at a stream's key in the commit space.
 type CommitValue struct {
 	Commit replication.EntryID
-	// End is the last entry that Pebble has of the stream, or UnknownEnd. The salvage of a table that cannot be
-	// opened needs End, because such a table no longer says which streams it had. Without End, the last entry of
-	// every stream in the table's key range would count as lost.
+	// End is the last entry that Pebble has of the stream, or UnknownEnd. The store needs End to replace a damaged
+	// table that cannot be opened, because such a table no longer says which streams it had. Without End, the last
+	// entry of every stream in the table's key range would count as lost.
 	End replication.EntryID
 }
 

@@ -29,7 +29,7 @@ const (
 	packVersion    = 2
 	packHeaderSize = 1 + 4
 	// PackBytes limits the size of a pack with more than one entry. A read of one entry loads the whole pack. That
-	// costs no more than the table block that it would load anyway, which has the same size.
+	// costs nothing extra, because Pebble would load a whole block anyway, and a block has the same size.
 	PackBytes = 32 << 10
 )
 

@@ -84,7 +84,8 @@ func (s *Storage) interrupt() error {
 	return nil
 }
 
-// purge syncs a record between the steps of a purge, so that the live file of the journal has something to lose.
+// purge syncs a record between the steps of a purge, so that the journal's current file holds data that a faulty purge
+// could overwrite.
 func (s *Storage) purge() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond) // compactions pause after a failed read
 	defer cancel()
@@ -116,7 +117,8 @@ func (s *Storage) restart() error {
 	return s.open()
 }
 
-// count returns how many batches the store holds.
+// count returns how many batches the store holds, judging by the two streams that get an entry with each batch
+// (witness.go).
 func (s *Storage) count() (int, error) {
 	n, err := s.witnesses[0].count(s.store)
 	if err != nil {

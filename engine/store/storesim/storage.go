@@ -109,7 +109,8 @@ func (s *Storage) Read(r replication.Read) replication.ReadDone { return s.store
 // Stored implements sim.Storage.
 func (s *Storage) Stored() ([]replication.Entry, error) { return readable(s.store, stream) }
 
-// Break implements sim.Storage: it makes a write of the log or of a table fail, or a read.
+// Break implements sim.Storage: it makes one write of the journal, a table or the manifest fail, or one read of a
+// table.
 func (s *Storage) Break() {
 	s.stats.Breaks.Add(1)
 	s.disk.fail(faults[s.rand.IntN(len(faults))])

@@ -83,8 +83,8 @@ func errDamagedAt(at int64) error {
 //
 // Each chunk says how much of the log was synced when the chunk was made, and that number grows with each sync. Chunks
 // that no sync has covered were made during the last sync or after it, so they carry at most two different numbers.
-// Three different numbers after a broken chunk therefore prove that the broken chunk had been synced. The bytes below
-// the offset in the parameter sealed are known to be synced without such proof.
+// Three different numbers after a broken chunk therefore prove that the broken chunk had been synced. The first sealed
+// bytes of the log are known to be synced without such proof.
 func checkLog(r io.Reader, log uint32, sealed int64) error {
 	number := binary.LittleEndian.AppendUint32(nil, log)
 	broken := int64(-1) // the offset of the first broken chunk

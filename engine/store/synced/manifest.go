@@ -7,9 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// manifestFS records how far the manifest is synced. It writes the manifest's slot before Pebble learns that a record
-// is durable, and so before Pebble deletes the logs and tables that the record makes obsolete. Pebble changes its
-// manifest and its marker from one goroutine at a time.
+// manifestFS records how far the manifest is synced. It writes that size to the file SYNCED before Pebble learns that a
+// record is durable, and so before Pebble deletes the logs and tables that the record makes obsolete. Pebble changes
+// its manifest and its marker from one goroutine at a time.
 type manifestFS struct {
 	vfs.FS      // makes a marker durable when it creates it: see markerFS
 	synced      *File

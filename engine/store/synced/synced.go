@@ -7,9 +7,9 @@
 //	0        8      16         20
 //	| number | size | checksum |
 //
-// A slot is overwritten in place, which needs no space, and only after the sync that it reports. So a slot never
-// claims too much, whenever the node crashes. A slot claims nothing if it is torn or missing, or if it names an older
-// file, as happens when an earlier release has run, which does not write it.
+// A slot is overwritten in place, which needs no space, and only after the sync that it reports. So a slot never claims
+// too much, whenever the node crashes. A slot claims nothing if it is torn or missing, or if it names an older file.
+// The last case occurs after a run of an earlier release that does not write the slot.
 //
 // To test it: go test ./engine/store
 package synced

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Reading a candidate from the archive takes about 100 ms. A look-up knows its candidates in advance, so it hands
-// them all to the archive, which fetches them in parallel.
+// A candidate is an entry that may have a wanted key. Reading one from the archive takes about 100 ms. A look-up knows
+// its candidates in advance, so it hands them all to the archive, which fetches them in parallel.
 
 // lastEvicted returns the last entry that this node knows to be only in the archive; 0 if there is none.
 func (x *Index) lastEvicted(id replication.StreamID) replication.EntryID {
@@ -52,9 +52,9 @@ func (s *scanner) readEvicted(ctx context.Context) error {
 	return nil
 }
 
-// ReadNewest returns the newest entry of each key within bounds, using only this node's index. It may leave out any
-// key, and fails with KindTrimmed after a trim. A descending look-up would find all keys, but on its way to the last
-// key it would also read the older entries of the keys that it has already found.
+// ReadNewest returns the newest entry of each key within bounds, using only this node's index. It may miss keys, for
+// example if the index is behind, and it fails with KindTrimmed after a trim. An ordinary descending look-up would miss
+// no key, but on its way to the last key it would also read the older entries of the keys that it has already found.
 func (x *Index) ReadNewest(ctx context.Context, req Request, bounds engine.Bounds) engine.Scanner {
 	req.From, req.Descending = bounds.First, true
 	s := x.newScanner(req, req.within(bounds))

@@ -60,8 +60,8 @@ type boundScanner struct {
 func (b boundScanner) Next() bool { return b.Scanner.Next(b.ctx) }
 
 // evictedPosition returns the stream's position at the last entry of a segment, when that entry has been evicted. It
-// seldom has to read the archive: only a recovery can give an id to another entry, and an index that is up to date
-// ends where the archive does.
+// seldom has to read the archive. The archive's last position is known without a read. And unless the stream has been
+// recovered, an id has never meant another entry, so the segment's own position must be right.
 func (s *stream) evictedPosition(ctx context.Context, end replication.Position, archived engine.Archived) (replication.Position, error) {
 	switch lost, abandoned := s.index.lost(s.id).At(end.ID); {
 	case end.ID == archived.Last.ID:

@@ -33,8 +33,8 @@ func (f *following) unsubscribe() {
 	}
 }
 
-// follow begins the next part among the new entries. It closes the look-up once the request's last entry has been
-// passed.
+// follow begins the look-up's next part (see scanner) among the new entries. It closes the look-up once the request's
+// last entry has been passed.
 func (s *scanner) follow(ctx context.Context) error {
 	wanted := span{s.rest.low, cmp.Or(s.req.To, math.MaxInt64)}
 	switch {
@@ -81,7 +81,8 @@ func (s *scanner) awaitCandidates(ctx context.Context, wanted span) error {
 }
 
 // subscribe subscribes to the keys of req. commit is an entry that is known to be committed. A new reader begins at the
-// end of the stream, however far behind its first follower is, so that later followers do not wait for it.
+// end of the stream, however far behind its first follower is, so that later followers do not have to wait until the
+// first one has caught up.
 func (x *Index) subscribe(req *Request, commit replication.EntryID) *fanout.Subscription {
 	e := x.cfg.Engine
 	open := func() engine.Scanner {

@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Import indexes a stream that is being restored into the archive. Its entries never reach a replica, so without an
-// Import, the builder would have to download them all before the first append. The other members copy the result. One
-// goroutine uses an Import.
+// Import indexes a stream that is being restored into the archive. The stream's entries never reach a replica, so
+// without an Import, the builder would have to download them all before the first append. The other members copy the
+// result. One goroutine uses an Import.
 //
 // An Import needs no Close, because the catalog shows whether the restore has succeeded. After a failure, the rest of
 // the index is built from the archive.

@@ -8,9 +8,10 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// The index outlives abandoned entries, and is then the only record of which keys they had. A look-up fails only if
-// one of its candidates is abandoned. If no member has that part of the index any more, a blind segment takes its
-// place: an empty file that makes every entry in its range a candidate.
+// Abandoned entries are lost entries that an operator has given up with ALTER STREAM … ABANDON ENTRIES. The index
+// outlives them, and is then the only record of which keys they had. A look-up fails only if one of its candidates is
+// abandoned. If no member has that part of the index any more, a blind segment takes its place: an empty file that
+// makes every entry in its range a candidate.
 
 // lost returns the abandoned entries of a stream.
 func (x *Index) lost(id replication.StreamID) state.LostRanges {

@@ -30,7 +30,8 @@ const (
 
 // newest caches the index values of the committed entries that are not in a segment yet, so that look-ups do not have
 // to read those entries again and again. Look-ups fill the cache, so it is empty for a stream without readers. Like a
-// segment, it yields only candidates. Pins, trims and the reader's comparison still apply, as they do in a scan.
+// segment, the cache yields only candidates: entries that may match. The look-up still reads each candidate from the
+// log, so it notices trims as a scan does.
 type newest struct {
 	now atomic.Pointer[window] // nil while no memory is reserved
 
@@ -46,7 +47,7 @@ type window struct {
 	edition node.Edition
 	covered span
 	hashes  []segment.Hash  // the hash of each entry
-	values  []segment.Value // the value of each entry, if the index stores ranks
+	values  []segment.Value // the value of each entry, if the index stores ranks for range searches
 }
 
 var noWindow = window{covered: span{1, 0}}
@@ -61,8 +62,9 @@ func (s *stream) window(ctx context.Context, req *engine.ReadRequest, indexed, w
 		return noWindow
 	}
 	edition, commit := replica.Edition(), replica.Commit()
-	// A summary cannot tell which of its entries hold the latest rows. So the window also covers the entries of the
-	// last summary, although they are in a segment.
+	// A segment's summary describes a block of d.Summarized entries as a whole, so a search for the latest rows would
+	// get the entire last block as candidates. To avoid that, the window covers at least that many entries, even if
+	// they are in a segment.
 	low := min(indexed.high, commit-min(commit, replication.EntryID(d.Summarized))) + 1
 	needed := span{max(low, replica.First()), commit}
 	if wanted.within(needed).empty() || needed.len() > newestBatches*s.index.cfg.Batch {
@@ -82,8 +84,8 @@ func (s *stream) window(ctx context.Context, req *engine.ReadRequest, indexed, w
 	if evaluate == nil {
 		evaluate = d.NewEvaluator(s.index.closing)
 	}
-	// Setting Follow keeps the picker from yielding to appends. While the picker yielded, all other look-ups would
-	// have to scan.
+	// Setting Follow keeps the picker from yielding to appends. This goroutine holds n.mu, so while the picker yielded,
+	// no other look-up could extend the window, and they would have to scan.
 	picker := engine.NewPicker(s.index.cfg.Engine, engine.ReadRequest{Stream: s.id, Memory: req.Memory, Follow: true})
 	w.extend(ctx, &picker, evaluate, commit, d.Summarized > 0)
 	n.evaluator.Put(&evaluate)

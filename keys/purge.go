@@ -10,7 +10,8 @@ import (
 
 // The first segment of an index usually covers some trimmed entries, and still holds their hashes and, in its
 // summaries, some of their values. A purge removes those by cutting the segment. The builder makes the cut, so that
-// only one goroutine ever writes the files of an index. A blind segment needs no cut, because its file is empty.
+// only one goroutine ever writes the files of an index. A blind segment (lost.go) needs no cut, because its file is
+// empty.
 
 // Purge asks the builders to remove all index data about dropped streams, and about each stream's entries below
 // firsts[id]. It does not wait. It returns the streams that are not done yet, so call it until it returns none. An

@@ -127,19 +127,20 @@ func (s *stream) findVerified(list []segment.Segment, q *search) error {
 	return nil
 }
 
-// comparison records that verify has found a committed entry in a replica. That stays true: a replica never replaces
-// committed entries (I5), and a replica that takes its place after a recovery has another Progress.
+// comparison records that verify has found a segment's last entry among the committed entries of a replica. The result
+// stays valid for that replica, which never replaces committed entries (I5). After a recovery there is a new replica
+// with another Progress, so the recorded comparison no longer matches.
 type comparison struct {
 	replica *node.Progress
 	entry   replication.Position
 	// recovered is the last recovery that the node knew of at the time of the comparison. If the stream has never been
-	// recovered, evictedPosition does not check the entry.
+	// recovered, evictedPosition does not check the entry, so the comparison has to be repeated after a recovery.
 	recovered replication.ConfigNumber
 }
 
-// verify checks that a segment was made from the entries that the stream has now. The chain of the segment's last
-// entry covers the whole log before it, so the check also verifies all earlier segments. verify discards a segment
-// that fails the check.
+// verify checks that a segment was made from the entries that the stream has now. The chain of the segment's last entry
+// is a checksum of the whole log up to that entry, so the check also verifies all earlier segments. verify discards a
+// segment that fails the check.
 func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
 	cfg := &s.index.cfg
 	replica, hosted := cfg.Engine.Progress(s.id)

@@ -36,8 +36,8 @@ type Bracket struct {
 	Through replication.EntryID
 }
 
-// Seek finds a version among the entries within bounds, by bisection. The first look-up is for the latest entry, which is
-// enough for a short history.
+// Seek finds the range of entries in which a version of a key lies, by bisection within the given bounds. The first
+// look-up is for the latest entry, which is enough for a short history.
 func (x *Index) Seek(ctx context.Context, h History, version int64, within engine.Bounds) (Bracket, error) {
 	found := Bracket{Through: within.Commit}
 	// The variables below and above hold the nearest known versions before and after the entries that remain to be

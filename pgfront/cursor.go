@@ -98,8 +98,8 @@ func (c *cursor) prior() bool {
 func (c *cursor) Row() []query.Value { return c.row }
 func (c *cursor) Err() error         { return c.err }
 
-// Close closes the cursor and drops its references to rows. A FETCH portal may still refer to the cursor, and a chain
-// of such references would keep memory alive that no account is charged for.
+// Close closes the cursor and drops its references to rows. A FETCH portal may still refer to the closed cursor. If the
+// cursor kept its rows, they would stay in memory without being charged to any account.
 func (c *cursor) Close() error {
 	err := cmp.Or(c.rows.Close(), c.kept.Close())
 	c.rows, c.keeps, c.pos, c.first = &session.RowList{}, keepsNone, 0, 0

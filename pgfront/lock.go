@@ -11,11 +11,13 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// planLock plans the statement with which pg_dump announces its reads. LOCK TABLE blocks nobody. Like a SELECT, it
-// checks that the streams can be read, and pins them if the transaction keeps its snapshot.
+// planLock plans the statement with which pg_dump announces its reads. LOCK TABLE blocks no other session. Like a
+// SELECT, it checks that the streams can be read. If the transaction keeps its snapshot, LOCK TABLE also pins the
+// streams, which fixes the last entry that the transaction sees of each.
 //
-// Pinning at the first COPY would be too late. pg_dump reads all counters before any rows, so the dump would have rows
-// with numbers that its counters hand out again.
+// Pinning at the first COPY would be too late. pg_dump reads the counters (sequences) of all tables before any rows, so
+// the dump could have rows that are newer than its counters. After a restore, the counters would hand out the numbers
+// of those rows again.
 func planLock(s *session.Session, stmt *sql.Lock, _ []query.OID, r *session.Resolver) (statement.Plan, error) {
 	return statement.NewFunc(nil, func(ctx context.Context) (*session.Result, error) {
 		var streams []relation.Relation

@@ -25,7 +25,7 @@ func (s *conversation) parse(text string) ([]sql.Statement, error) {
 		return s.Node().Cache().Parse(text)
 	}
 	defer s.BeginStep(s.Life().Resume())()
-	if !s.Reserved().Held() { // a statement may run for ever, and its tree is counted on its own
+	if !s.Reserved().Held() { // repay the loan after parsing: a statement may run for ever, and its tree is counted separately
 		defer s.Reserved().Release()
 	}
 	p := longParse{conv: s, ctx: s.Current()}
@@ -54,8 +54,9 @@ type longParse struct {
 	reserved int64 // the bytes that are reserved for the present step
 }
 
-// admit implements sql.Admit. Like any large message, the text waits until it can borrow the memory. A loan is
-// capped, so beyond the size of the largest value, admit also requires that the node really has the memory.
+// admit implements sql.Admit. Like any large message, the text waits until it can borrow the memory. A session's loan
+// has an upper limit, however much it asks for. So once the total exceeds the size of the largest value, admit also
+// reserves each step's bytes from the node's memory.
 func (p *longParse) admit(bytes int64) error {
 	p.release()
 	p.total += bytes

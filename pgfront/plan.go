@@ -31,7 +31,7 @@ func (s *conversation) makePlan(p *prepared) error {
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
 	if cause, ok := context.Cause(ctx).(*pgerror.Error); ok && (err != nil || cause != failure.ErrStatementTimeout) {
-		return cause // the statement's own context would know nothing of this cancel request
+		return cause // report the cancel request now, because the statement's own context would not know of it
 	}
 	err = r.ExplainLacking(err)
 	if told, ok := err.(*pgerror.Error); ok && told.Code == pgerrcode.UndefinedTable && r.Doubt() != nil {

@@ -32,8 +32,8 @@ func (s *Server) SynchronizeSubscriptions(ctx context.Context) (done []string, _
 	return done, failed
 }
 
-// execIn runs a statement in a session of its own. The statement need not wait for the stream, because every later
-// commit follows it in the WAL.
+// execIn runs a statement in a session of its own. The statement's commit does not wait for the stream. That is safe
+// because it precedes every later commit in the WAL, so the stream cannot have a later commit without it.
 func (in *Instance) execIn(ctx context.Context, database, statement string) error {
 	conn, err := in.connect(ctx, in.local(in.Port)+" dbname="+quoted(database),
 		map[string]string{"synchronous_commit": "local", "lock_timeout": "100ms", "default_transaction_read_only": "off"})

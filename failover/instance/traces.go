@@ -70,8 +70,9 @@ func (in *Instance) Traces(ctx context.Context, m Membership) decide.Traces {
 	}
 }
 
-// Past scans the directory's WAL for traces of a run without the supervisor, which may take long. It does so only
-// if the directory has followed the stream, and its seal is missing or was touched. Otherwise it returns zero.
+// Past scans the directory's WAL for traces of a run without the supervisor, which may take long. It does so only if
+// the directory has followed the stream, and its seal (the supervisor's own text in standby.signal) is missing or was
+// touched. Otherwise it returns zero.
 func (in *Instance) Past(ctx context.Context, m Membership) (wal.Past, error) {
 	untouched := m.Seal == decide.Sealed && m.SealedAt == in.SignalChanged()
 	copied := exists(in.path("backup_label")) // any start would have removed that file

@@ -24,7 +24,7 @@ type WAL struct {
 // WAL returns the instance's WAL.
 func (in *Instance) WAL(size wal.SegmentSize) WAL { return WAL{in.path("pg_wal"), size} }
 
-// Full reports whether the disk has no room for another segment.
+// Full reports whether the disk has less free space than two segments take.
 func (w WAL) Full() bool {
 	var disk syscall.Statfs_t
 	return syscall.Statfs(w.dir, &disk) == nil && uint64(disk.Bavail)*uint64(disk.Bsize) < 2*uint64(w.size)
@@ -116,8 +116,8 @@ func (w WAL) History(t wal.Timeline) (wal.History, error) {
 	return wal.ParseHistory(t, file)
 }
 
-// SetHistory makes sure that history files exist for exactly the timelines up to the given last one, so that a
-// promotion takes the next number.
+// SetHistory writes the history files of all timelines up to last, and removes those of later timelines. PostgreSQL
+// takes the first number without a history file for a new timeline, so a promotion then begins timeline last+1.
 func (w WAL) SetHistory(h wal.History, last wal.Timeline) error {
 	files, err := w.files()
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 //
 //	"WPG1" | kind 1 | id of the latest state entry 8 | timeline 4 | end of the WAL 8 | body, compressed with S2
 //
-// So any entry and the one that it points to give the whole state. The pair (timeline, end) never decreases, which
-// allows a binary search.
+// So any entry, together with the state entry that it names, gives the whole state of the database. The pair (timeline,
+// end) never decreases, which allows a binary search.
 const (
 	magic      = "WPG1"
 	headerSize = 25

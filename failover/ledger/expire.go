@@ -34,8 +34,9 @@ func (w *Writer) SetKeeper(k decide.Keeper) error {
 	return w.Update(func(s decide.State) decide.State { s.Keeper = k; return s })
 }
 
-// Expire removes the backups and the WAL that are no longer needed (P8). It trims before it shortens the list,
-// because a full disk would refuse the entry with the new list. It must not run during Backup.
+// Expire removes the backups and the WAL that are no longer needed (P8). It first trims the streams, and then removes
+// the backups from the state's list. Changing that list takes an append, which a full disk would refuse. It must not
+// run during Backup.
 func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 	s := w.State()
 	if len(s.Backups) == 0 {
@@ -59,7 +60,7 @@ func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 	needed := decide.Keep(usable, horizon)
 	if keep.trims() && decide.Covers(needed, horizon) {
 		err := w.trimBackups(ctx, needed[0].Data.First)
-		if IsHeld(err) { // a promotion must not wait for Resume
+		if IsHeld(err) { // Resume may hold the stream of backups, and a promotion must not wait for it
 			return nil
 		}
 		if err := errors.Join(err, w.trimWAL(ctx, needed[0].WAL.First)); err != nil {

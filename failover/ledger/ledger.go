@@ -178,7 +178,7 @@ func (l *Ledger) Until(ctx context.Context, t, now time.Time) (*Ledger, []decide
 		return nil, nil, err
 	}
 	view.until = client.Position{Stream: next.stored.Stream, Entry: next.stored.Entry - 1}
-	if clock.IsFuture(next.stored.Time, now) { // its true time is not known, and may be before t
+	if clock.IsFuture(next.stored.Time, now) { // the true time of the entry next is not known, and may be before t
 		included, err := l.get(ctx, view.until.Entry)
 		if err != nil {
 			return nil, nil, err

@@ -16,7 +16,8 @@ import (
 	"github.com/walle-log/walle/failover/wal"
 )
 
-// A standby syncs whatever it receives, and no commit waits for it. So it gets WAL in batches.
+// A standby syncs each piece of WAL that it receives, so the feed saves syncs by sending WAL in batches. The delay is
+// harmless, because no commit waits for a standby.
 const (
 	// BatchInterval is the Client.BatchInterval to use for the client through which Feed reads the ledger.
 	BatchInterval = 50 * time.Millisecond

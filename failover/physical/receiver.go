@@ -104,8 +104,9 @@ func (r *Receiver) read(next wal.Position) error {
 	}
 }
 
-// Next waits for WAL, and returns all that has arrived, so commits share an append. The result is valid until the next
-// call. After a clean shutdown of the server, the error wraps ErrShutDown.
+// Next waits for WAL, and returns what has arrived, up to about ledger.MaxAppend bytes. That lets several commits share
+// an append. The result is valid until the next call. After a clean shutdown of the server, the error wraps
+// ErrShutDown.
 func (r *Receiver) Next(ctx context.Context) ([]byte, error) {
 	select {
 	case <-ctx.Done():

@@ -13,8 +13,8 @@ func (c Config) periods() decide.Periods {
 	return decide.Periods{Keep: c.Keep, KeepArchived: c.KeepArchived}
 }
 
-// expire trims old backups and WAL. It runs first after every claim, because WALLE may have no room for anything
-// else. A failure is only a warning, because it must not keep a server from leading.
+// expire trims old backups and WAL. A server calls it after every claim and before it appends, because WALLE's disks
+// may be too full for an append. A failure is only a warning, because it must not keep a server from leading.
 func (s *supervisor) expire(ctx context.Context, w *ledger.Writer) {
 	limited, cancel := context.WithTimeout(ctx, checkBackups)
 	defer cancel()

@@ -65,7 +65,7 @@ func (s *supervisor) step(ctx context.Context) error {
 
 // follow accepts a directory that has no WAL which the stream lacks, and serves it.
 func (s *supervisor) follow(ctx context.Context, state decide.State, dir decide.Directory) error {
-	if s.member.altered(ctx) && !dir.Altered() || s.in.Running(ctx) { // the comparison may have waited for WALLE
+	if s.member.altered(ctx) && !dir.Altered() || s.in.Running(ctx) { // dir may be stale if step has waited for WALLE
 		return errors.New("someone else has started PostgreSQL meanwhile")
 	}
 	t := dir.History.Last().Timeline
@@ -74,7 +74,8 @@ func (s *supervisor) follow(ctx context.Context, state decide.State, dir decide.
 			return err
 		}
 	}
-	// A directory without a seal has no record of the timeline on which it was the primary, so record that now.
+	// A directory that has never had a seal (see decide.Seal) has no record of the timeline on which it was the
+	// primary, so record that now.
 	if dir.Seal == decide.NoSeal && dir.WasPrimary {
 		if err := s.member.unseal(t); err != nil {
 			return err
@@ -120,7 +121,7 @@ func (s *supervisor) withClaim(ctx context.Context, state decide.State, work fun
 			return true
 		}
 		now, err := s.ledger.State(ctx)
-		return err != nil || changed(now) // the next step meets the error again
+		return err != nil || changed(now) // the next call of step gets the error again, and handles it
 	})
 	w, err := s.ledger.Campaign(waiting, s.Name, s.Lease)
 	stop()

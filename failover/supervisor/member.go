@@ -45,8 +45,8 @@ func (m *member) saw(s decide.State) error {
 	})
 }
 
-// seal accepts the directory as it is. From then on, the seal shows whether anyone else has written to the
-// directory (P12).
+// seal accepts the directory as it is, and puts the seal on it: the supervisor's own text in standby.signal. A
+// promotion deletes that file, so the seal shows whether anyone else has written to the directory since (P12).
 func (m *member) seal() error {
 	if err := m.in.KeepStandby(); err != nil {
 		return err

@@ -49,14 +49,15 @@ func (p *primary) lead(ctx context.Context, replayed wal.Position) error {
 	return err
 }
 
-// fence ends the run when the claim ends, and keeps extending the guard's deadline until then (P2). A server that
-// has shut down no longer needs the claim.
+// fence ends the run when the claim ends, and until then keeps extending the deadline of the guard, which aborts the
+// server if this process freezes (P2). A server that has shut down no longer needs the claim.
 func (p *primary) fence() error {
 	claim := p.writer.Claim
 	ctx, cancel := either(p.run.ctx, claim.Context())
 	defer cancel()
 	err := poll(ctx, claim.Lease()/20, func() (bool, error) {
-		// Remaining ends a quarter of the lease early. A part of that margin covers the time between two calls.
+		// claim.Remaining leaves out the last quarter of the lease as a safety margin. The deadline uses a part of that
+		// margin, to cover the time until the next round of this loop.
 		return p.shipper.drained.Err() != nil, p.run.AbortAfter(claim.Remaining() + claim.Lease()/10)
 	})
 	if p.shipper.drained.Err() != nil {
@@ -65,8 +66,8 @@ func (p *primary) fence() error {
 	return err
 }
 
-// takeOver promotes the server, appends the new timeline's first WAL (P5), and starts to ship the rest. A signal does not
-// interrupt this: half a promotion would cost a rewind.
+// takeOver promotes the server, appends the new timeline's first WAL (P5), and starts to ship the rest. A signal to
+// stop does not interrupt takeOver, because a server that is promoted but has shipped nothing would need a rewind.
 func (p *primary) takeOver(replayed wal.Position) error {
 	if err := p.branch(replayed); err != nil {
 		p.shipper.disconnect()

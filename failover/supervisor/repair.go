@@ -51,7 +51,8 @@ func (s *supervisor) clone(ctx context.Context) error {
 	return s.member.seal()
 }
 
-// unpack fills the instance's draft from the newest backup that is intact.
+// unpack extracts the newest intact backup into the instance's draft, the temporary directory that Install later
+// renames into place.
 func unpack(ctx context.Context, in *instance.Instance, l *ledger.Ledger, backups []decide.Backup) error {
 	err := ledger.ErrNoBackup
 	for _, b := range slices.Backward(backups) {

@@ -30,9 +30,9 @@ func UseStream(ctx context.Context, in *instance.Instance, l *ledger.Ledger) (as
 	return in.MoveAside()
 }
 
-// UseDirectory ends a Conflict by setting the ledger aside, and beginning a new one with the directory. Appending its
-// WAL to the present ledger would not work: that WAL may not continue the ledger's, and with wal_level = minimal it
-// lacks changes. UseDirectory returns the new name of the former ledger, or "" if that ledger was empty.
+// UseDirectory ends a Conflict by setting the ledger aside, and beginning a new one with the directory. Appending the
+// directory's WAL to the present ledger would not work: that WAL may not continue the ledger's, and with wal_level =
+// minimal it lacks changes. UseDirectory returns the new name of the former ledger, or "" if that ledger was empty.
 func UseDirectory(ctx context.Context, c *client.Client, in *instance.Instance, cfg Config) (aside string, err error) {
 	if in.Running(ctx) {
 		return "", in.Refuse(errRunning)
@@ -57,8 +57,8 @@ func UseDirectory(ctx context.Context, c *client.Client, in *instance.Instance, 
 	if err != nil {
 		return aside, err
 	}
-	// Begin the new stream now, and not at the next start. Until then, a machine without a directory could create an
-	// empty database in it.
+	// Begin the new stream now, and not at the next start. While the stream is empty, a machine without a directory
+	// could create an empty database in it.
 	w, err := s.ledger.TryClaim(ctx)
 	if err != nil {
 		return aside, err

@@ -49,8 +49,8 @@ func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until
 	return supplied, err
 }
 
-// replay replays the draft up to the end of the given view of the ledger, and promotes the draft's server. It restarts
-// the server if the WAL raises a setting such as max_connections.
+// replay runs a server in draft, the temporary directory with the unpacked backup. It replays all WAL of the ledger
+// past, and promotes the server. It restarts the server if the WAL raises a setting such as max_connections.
 func replay(ctx context.Context, draft *instance.Instance, past *ledger.Ledger, state decide.State) error {
 	cleanUp, err := draft.Isolate()
 	defer cleanUp()

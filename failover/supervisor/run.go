@@ -34,7 +34,7 @@ type run struct {
 	fail     context.CancelCauseFunc
 	tasks    sync.WaitGroup
 	promoted atomic.Bool   // the promotion has been requested
-	before   atomic.Uint64 // a whole record follows this position; caughtUp caches that for a stalled replay
+	before   atomic.Uint64 // the last position that caughtUp has found to be before a whole record; it saves reads
 	fed      physical.Progress
 }
 
@@ -111,8 +111,8 @@ func (r *run) replayed(ctx context.Context) wal.Position {
 	return r.fed.Replayed()
 }
 
-// awaitStart waits until the server answers, or has replayed the WAL that the stream had at its start. That WAL may set the
-// superuser's password.
+// awaitStart waits until the server answers, or has replayed the WAL that the stream had when the server started. A
+// login may fail until then, because that WAL may set the superuser's password.
 func (r *run) awaitStart(ctx context.Context, start decide.State) error {
 	answers := func() bool {
 		ctx, cancel := context.WithTimeout(ctx, maxAnswer)

@@ -45,8 +45,8 @@ func (s *supervisor) serve(ctx context.Context, state decide.State) (err error) 
 	return errors.Join(err, s.leave(state, errors.Is(err, ledger.ErrBehind) || errors.Is(err, errRejected)))
 }
 
-// leave records how a run has left the directory. It seals the directory again, because any promotion deletes the
-// seal, even one that an operator has made by hand.
+// leave records how a run has left the directory. It seals the directory again, because every promotion deletes the
+// seal (standby.signal). That includes a promotion by hand.
 func (s *supervisor) leave(state decide.State, invalid bool) (err error) {
 	if !s.in.OtherStart() && !s.in.Empty() {
 		err = s.member.seal()

@@ -14,7 +14,7 @@ import (
 var errRejected = errors.New("PostgreSQL rejects the stream's WAL")
 
 // watchReplay reports a standby as stalled if it stops short of the stream's last whole record (P11). It fails with
-// errRejected if a clone may cure that.
+// errRejected if PostgreSQL rejects the WAL, and cloning the directory may help.
 func (s *supervisor) watchReplay(r *run) error {
 	defer s.status.setStall(nil)
 	var stall decide.Stall

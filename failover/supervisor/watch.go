@@ -38,7 +38,7 @@ func (s *supervisor) watch(r *run) error {
 		s.status.warnOf(aboutStream, errors.Join(err, s.member.saw(state)))
 		r.HurryShutdown()
 		hung.Stop()
-		if err := s.probe(r); err != nil { // after the stream was read, so that the lag is not overstated
+		if err := s.probe(r); err != nil { // probe after reading the stream, so that the lag is not overstated
 			return err
 		}
 	}
@@ -92,8 +92,9 @@ func (s *supervisor) watchLogin(r *run) error {
 	return nil
 }
 
-// checkLogin records whether the supervisor can connect. A server that is blocked gets the benefit of the doubt. If
-// the login has never worked, the flags are wrong. Otherwise the server runs on until the operator has repaired the login.
+// checkLogin records whether the supervisor can connect. A server that admits no sessions yet (see isBlocked) does not
+// count as a failure. If a refused login has never worked, the flags are wrong, and the error stops the supervisor. If
+// it has worked before, the server runs on until the operator has repaired the login.
 func (s *supervisor) checkLogin(ctx context.Context, r *run) error {
 	err := r.CheckLogin(ctx)
 	switch {
@@ -170,7 +171,7 @@ func (s *supervisor) watchTables(r *run) error {
 // probe fails if the server hangs, or was promoted by someone else. An error from the server shows that it is alive.
 func (s *supervisor) probe(r *run) error {
 	patience := max(s.Lease, minSilence) / 2
-	for range 2 { // the first time, it may be this process that was paused
+	for range 2 { // try twice: a single timeout may only mean that this process was paused
 		ctx, cancel := context.WithTimeout(r.ctx, patience)
 		position, standby, err := r.Position(ctx)
 		cancel()

@@ -11,9 +11,9 @@ const (
 	remembered  = 256              // how many recent appends are remembered
 )
 
-// window limits the appends in flight. With one append in flight, a commit first waits for the rest of the
-// previous append. With several, fewer commits share an append, and each append costs processor time on all
-// replicas. So several pay off only while an append spends most of its time in the network, and not in queues. The
+// window limits the appends in flight. With one append in flight, a commit first waits for the rest of the previous
+// append. With several, fewer commits share an append, and each append costs processor time on all replicas. So several
+// appends in flight pay off only while an append spends most of its time in the network, and not in queues. The
 // quickest of the recent appends serves as an estimate of the round trip.
 //
 // A window belongs to one goroutine, but any goroutine may end an append.

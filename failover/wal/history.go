@@ -72,7 +72,8 @@ func (h History) At(p Position) Timeline {
 }
 
 // File returns the history file of t. PostgreSQL looks for timelines by counting up until a file is missing, so a
-// number that is not part of h needs a file too. Such a file names no parent, so no server follows it.
+// number that is not part of h needs a file too. The file for such a number names no parent, so no server follows that
+// timeline.
 func (h History) File(t Timeline) []byte {
 	h = h.Through(t)
 	if len(h) < 2 {

@@ -6,8 +6,8 @@
 // again. Code that has kept the bytes reads garbage from the second row on, and the race detector reports a reader
 // on another goroutine. In other builds, this package does nothing, and costs nothing.
 //
-// One fault shows only in the normal build: a cache whose key is borrowed. In the race build, such a cache merely
-// misses.
+// One fault shows only in the normal build: a cache that keeps borrowed bytes as its key. In the race build, the key is
+// overwritten with garbage, so the cache merely misses.
 //
 // To test it: go test -race ./internal/borrowed
 package borrowed

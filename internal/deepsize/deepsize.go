@@ -1,5 +1,5 @@
-// Package deepsize measures the memory that a value holds, by reflection. So a new kind of node in a plan needs no
-// code to be counted. It does not see into closures.
+// Package deepsize measures the memory that a value holds, such as a query plan. It uses reflection, so a new kind of
+// plan node is counted without any code for it. It does not see into closures.
 //
 // To test it: go test ./internal/deepsize
 package deepsize

@@ -1,12 +1,13 @@
 // Package sysmon keeps the monitor thread of Go's runtime from waking up for each small request.
 //
-// That thread normally polls every 10 ms. But whenever the whole process has been idle, the next system call sets it
-// back to 20 µs. A node that gets one append at a time is idle after each, so the monitor causes nearly half of its
-// context switches, and takes a fifth of its processor time. The runtime has no setting for that.
+// That thread normally polls every 10 ms. But whenever the whole process has been idle, the next system call resets
+// that interval to 20 µs. A node that gets one append at a time is idle after each append, so the monitor causes nearly
+// half of the node's context switches, and takes a fifth of the node's processor time. The runtime has no setting for
+// that.
 //
 // A goroutine in a short system call does not count as idle. So while requests are frequent, one goroutine sleeps in
-// the kernel, on a processor of the runtime that is added for it. The monitor then behaves as in any busy process. Only
-// speed depends on this: walle bench --demo one shows the context switches.
+// the kernel, and GOMAXPROCS is raised by one to make up for the processor that it occupies. The monitor then behaves
+// as in any busy process. Only speed depends on this: walle bench --demo one shows the context switches.
 //
 // To test it: go test ./internal/sysmon
 package sysmon

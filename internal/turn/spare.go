@@ -2,7 +2,7 @@ package turn
 
 import "slices"
 
-// Spare is the turn of a worker that helps a session (rule 4).
+// Spare is the turn of a worker in a session's parallel scan (rule 4 of the package comment).
 type Spare struct {
 	scheduler *Scheduler
 	ticket    *ticket

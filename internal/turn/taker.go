@@ -8,12 +8,12 @@ import (
 )
 
 // grace is how long a statement may compute without a turn. If the previous statement of the session exceeded the
-// grace, the next one gets only its first step free. Otherwise hundreds of sessions that repeat a scan would fill
-// all processors with their grace.
+// grace, the next statement gets no grace: only its first call of Step returns without a turn. Otherwise hundreds of
+// sessions that repeat a scan would fill all processors with their grace.
 const grace = 2 * time.Millisecond
 
-// herd is how many statements may wait for their first turn before new statements also get only their first step free.
-// A thousand scans that begin at once would otherwise compute for two seconds without a turn.
+// herd is how many statements may wait for their first turn before new statements lose their grace too. A thousand
+// scans that begin at once would otherwise compute for two seconds without a turn.
 const herd = 32
 
 // Taker takes the turns of one session. Any goroutine may call it, and a nil Taker takes none. Within its grace, a

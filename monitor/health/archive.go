@@ -115,8 +115,9 @@ func (d *diagnosis) archive(a *state.Archive) {
 	}
 }
 
-// archiveOwner reports the most serious reason why the cluster is not the archive's only owner. A copy of a
-// cluster always has its original as a rival, so a copy must not get the advice for a dispute.
+// archiveOwner reports the most serious reason why the cluster is not the archive's only owner. A rival is another
+// history of the cluster that has written to the archive. A copy of a cluster always has its original as a rival. The
+// advice for a dispute would be wrong for a copy, so the case of a copy comes first.
 func (d *diagnosis) archiveOwner(a *state.Archive) {
 	if nodes, _, cause := d.archiveFaults(ArchiveForeign); nodes != nil {
 		d.add(Finding{Status: Degraded, Problem: ArchiveForeign,

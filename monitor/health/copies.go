@@ -78,7 +78,7 @@ func groupOf(groups map[replication.NodeID]*group, n replication.NodeID) *group 
 
 func (s *survey) census(viewer Viewer) census {
 	c := census{lacking: make(map[replication.NodeID]*group), damaged: make(map[replication.NodeID]*group)}
-	var d state.Desc // one variable for all rounds, because Viewer.Sees moves it to the heap
+	var d state.Desc // one variable for all iterations, because passing it to Viewer.Sees moves it to the heap
 	for d = range logs(s.snapshot) {
 		available := s.available(&d)
 		complete := s.completeCopies(&d) >= s.snapshot.Factor(d)

@@ -64,8 +64,8 @@ const (
 	expiriesReported = 10
 )
 
-// Of returns the Expiry of a stream. Unless d.CutsHistories is true, the result reflects only the trims that this
-// node knows of.
+// Of returns the Expiry of a stream. It reads the stream's beginning only if the retention would delete early versions
+// of keys (d.CutsHistories). For other streams, the result reflects only the trims that this node knows of.
 func (all *Expiries) Of(ctx context.Context, d state.Desc) Expiry {
 	known, hosted := all.engine.Known(d.ID)
 	x := Expiry{Stream: d.ID, Begun: known.First > 1, BySize: d.Retention.Bytes > 0}

@@ -7,8 +7,8 @@ import (
 	"github.com/walle-log/walle/engine/clock"
 )
 
-// clockJump reports a jump of the majority's clocks. It adds one finding, from the node that has the longest wait
-// left.
+// clockJump reports a jump of the majority's clocks. The nodes wait for a while before they trust the new time.
+// clockJump adds one finding, from the node that has the longest wait left.
 func (d *diagnosis) clockJump() {
 	var jump clock.Jump
 	for _, n := range d.nodes {
@@ -49,8 +49,9 @@ func (d *diagnosis) clockSlew() {
 	}
 }
 
-// datedAhead reports the streams whose last entry lies in the future. It is only a note, because it may last for a year, and
-// must not hold up every rolling restart until then.
+// datedAhead reports the streams whose last entry lies in the future. The finding is only a note, which leaves the
+// cluster's status well. The date may be a year ahead, and a degraded status would hold up every rolling restart until
+// then.
 func (d *diagnosis) datedAhead() {
 	if g := d.choresOf(DatedAhead, d.nodes...); g.all > 0 {
 		d.add(Finding{Problem: DatedAhead,

@@ -21,8 +21,8 @@ func (d *diagnosis) versions() {
 	}
 }
 
-// heldVersion reports the nodes with --max-cluster-version. An operator who has set the flag too late must not
-// believe that the cluster can still roll back.
+// heldVersion reports the nodes with --max-cluster-version. It also reports the nodes whose flag is below the cluster's
+// version, so that the operator does not believe that the cluster can still roll back.
 func (d *diagnosis) heldVersion() {
 	version := d.snapshot.ClusterVersion()
 	var holding, tooLate []string

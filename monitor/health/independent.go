@@ -18,7 +18,8 @@ type independence struct {
 	beyond     group // a majority of their members is silent, and may be working on the other side of a partition
 }
 
-// survives reports whether enough members of a log work, and for a consumer also enough members of its stream.
+// survives reports whether d is independent, and the function works is true for a majority of its members. For a
+// consumer, the same must hold for the members of its stream.
 func survives(snapshot *state.Snapshot, d *state.Desc, works func(replication.NodeID, replication.StreamID) bool) bool {
 	logs, independent := snapshot.Witnesses(d.Ref())
 	return independent && !slices.ContainsFunc(logs, func(log state.Desc) bool {
@@ -27,14 +28,15 @@ func survives(snapshot *state.Snapshot, d *state.Desc, works func(replication.No
 }
 
 func (s *survey) independence(viewer Viewer) (found independence) {
-	// A node that has started without the catalog confirms no names.
+	// Without the catalog, the members confirm which stream a name means. A node that has not read the catalog since
+	// its start does not take part in that.
 	confirms := func(n replication.NodeID, log replication.StreamID) bool {
 		return s.accepts(n, log) && s.byID[n].report.CaughtUp
 	}
 	silent := func(n replication.NodeID, _ replication.StreamID) bool {
 		return s.byID[n] != nil && (s.byID[n].absence == NodeHung || s.byID[n].absence == NodeDown)
 	}
-	var d state.Desc // one variable for all rounds, because Viewer.Sees moves it to the heap
+	var d state.Desc // one variable for all iterations, because passing it to Viewer.Sees moves it to the heap
 	for d = range s.snapshot.Logs() {
 		switch {
 		case !s.snapshot.IsIndependent(d):
@@ -111,13 +113,13 @@ func (c *Checker) AskRegion(ctx context.Context, self replication.NodeID) Region
 }
 
 // Serves returns nil if the node can serve at least half of the independent streams that have their majority in its
-// region. If the node had to serve all of them, one broken stream would take the whole region out of its balancer. If
-// one stream were enough, a stream with a single replica would keep an isolated node in the balancer. The error names
-// no stream.
+// region. If the node had to serve all of them, one broken stream would take the whole region out of its load balancer.
+// If one stream were enough, a stream with a single replica would keep an isolated node in the balancer. The error
+// names no stream.
 //
-// A member with a newer catalog may know a change that this node has missed, and then refuses to confirm the
-// stream's name. One such stream is enough to fail the check, because the node with the region's newest catalog
-// can serve it instead.
+// A member with a newer catalog may know a change that this node has missed. It then refuses to confirm that the name
+// still means the stream. A single stream that this node cannot serve for that reason fails the check. That does not
+// empty the balancer, because the node with the region's newest catalog can serve the stream.
 func (r Region) Serves() error {
 	if !r.working[r.self] {
 		return errors.New("this node has not read the catalog since its start, or its disk does not sync")

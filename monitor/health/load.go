@@ -58,7 +58,7 @@ func (w *loadWatch) run(ctx context.Context) {
 		if !backoff.Sleep(ctx, pause) {
 			return
 		}
-		runtime.Gosched() // a goroutine that a timer wakes skips the run queue, so queue up once
+		runtime.Gosched() // a timer lets its goroutine skip the run queue, so yield once to measure the wait in that queue
 		w.add(w.sample(time.Since(due)))
 	}
 }

@@ -57,8 +57,8 @@ func (s *survey) lostEntries(d *state.Desc) (lost replication.Gap, ok bool) {
 	return lost, lost.Lo <= lost.Hi
 }
 
-// overlaps returns the entries that are in both lists. A resulting gap has a HiChain only if both of its source
-// gaps have one.
+// overlaps returns the entries that are in both lists. The HiChain of a resulting gap only tells whether both source
+// gaps know theirs: it is 0 if either does not.
 func overlaps(a, b []replication.Gap) (both []replication.Gap) {
 	for _, x := range a {
 		for _, y := range b {

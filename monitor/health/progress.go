@@ -38,7 +38,8 @@ var workKinds = []workKind{
 	{problem: RepairStalled, status: Degraded, patience: time.Minute, subject: "The repair of", nextStep: toUnstallRepair},
 	{problem: MoveStalled, status: Degraded, patience: time.Minute, joint: true, subject: "The change of members of",
 		nextStep: "Stop no node. SELECT * FROM walle.changes shows what the change waits for."},
-	// A new dispatcher takes a minute to record its clock. During that minute, a delayed entry may look overdue.
+	// A queue's new dispatcher takes a minute to record its clock. During that minute, a delayed entry may look
+	// overdue.
 	{problem: QueueStalled, status: Degraded, patience: 90 * time.Second, subject: "The delivery to the workers of",
 		nextStep: toUnstallQueue},
 }

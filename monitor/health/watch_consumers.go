@@ -15,11 +15,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// consumerWatch finds the consumers that need a person, among those of this node's streams.
+// consumerWatch finds the consumers that need an operator's attention, among the consumers of this node's streams.
 //
-// Reading a consumer's position costs a round trip, and there may be 10,000 consumers. But a position only rises,
-// so the last position that was read proves that the consumer is not lost, until a trim passes that position. A
-// consumer that keeps up is read about once in each period of retention.
+// Reading a consumer's position costs a round trip, and there may be 10,000 consumers. A consumer is lost if a trim has
+// passed its position. But a position only rises, so the position need not be read again until a trim passes the last
+// one that was read. A consumer that keeps up is read about once in each period of retention.
 type consumerWatch struct {
 	cfg   Config
 	known map[history]*position
@@ -36,8 +36,9 @@ type position struct {
 	entry   replication.EntryID
 	problem Problem // "", ConsumerLost or ConsumerHolds
 	askedAt time.Time
-	// neededSince is no later than the date of the first entry that a consumer with a hold needs. So the hold
-	// matters only once this time is older than the retention.
+	// A consumer with a hold keeps retention from trimming the entries that it still needs. neededSince is no later
+	// than the date of the first such entry. So the hold can delay a trim only once this time is older than the
+	// retention.
 	neededSince time.Time
 }
 

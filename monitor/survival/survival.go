@@ -1,8 +1,9 @@
 // Package survival says what the loss of each host, zone and region would do to a cluster: which streams would stop,
 // and whether the remaining streams could get their copies back. It is behind walle.survival.
 //
-// A node computes the answers (Assess), with the planner's own forecast of the repair. walle status and the
-// console read them in SQL, and put them into words (Summarize). They never change the cluster's verdict.
+// A node computes the answers (Assess), with the placement planner's own forecast of the repair. walle status and the
+// console read the answers in SQL, and put them into words (Summarize). The answers never change the status that
+// walle.health reports.
 //
 // To test it: go test ./monitor/survival
 package survival
@@ -115,7 +116,8 @@ func eachLoss(m Members) iter.Seq2[Loss, []replication.NodeID] {
 }
 
 // sameMachine returns the nodes of a host, and the nodes that run on the same kernel under other addresses, as
-// containers do. An address is only a guess at the host, but a name that the operator has given is believed.
+// containers do. Kernels are compared only between nodes whose hosts are guessed from their addresses. A host name that
+// the operator has given is trusted as it is.
 func sameMachine(m Members, host, all []state.Node) (nodes []state.Node) {
 	for _, n := range all {
 		failsWith := func(o state.Node) bool {

@@ -6,8 +6,9 @@ import (
 )
 
 // Outcomes counts what becomes of a statement's rows. An INSERT only hands its rows to the transaction, and the
-// statement has already been recorded by the time they are appended, skipped or refused. The goroutine that learns
-// the outcome may own a stream, and must not block, so Outcomes takes no lock. A nil Outcomes counts nothing.
+// statement has already been recorded by the time they are appended, skipped or refused. The goroutine that learns the
+// outcome may be the one that runs a stream's replication, which must not block, so Outcomes takes no lock. A nil
+// Outcomes counts nothing.
 type Outcomes struct{ rows, errors, entries, bytes atomic.Int64 }
 
 // Gave counts entries that a call handed to its transaction after the call was recorded.

@@ -92,7 +92,8 @@ func ActAs(now *rights.State, user, role rights.OID) (*rights.Actor, error) {
 var ErrRoleGone = &pgerror.Error{Code: pgerrcode.InsufficientPrivilege, Message: "the role of this session was dropped"}
 
 // Become switches the session to the roles that the settings session_authorization and role name. The settings were
-// checked when they were set. An unchanged name is not looked up again, because the role may have been renamed since.
+// checked when they were set. An unchanged name is not looked up again: the session must keep its role even if that
+// role has been renamed since.
 func (s *Session) Become(user, role string) {
 	if user == s.user {
 		s.SessionUser = s.SignedIn

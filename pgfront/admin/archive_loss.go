@@ -39,8 +39,8 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 	lost := object.Span{First: replication.EntryID(first), Last: replication.EntryID(last)}
 	if !action.Force {
 		if held, _ := errHeld(ctx, s, d, max(d.Extent().First, 1), lost.Last+1); held != nil {
-			// Check this first. The hint below suggests FORCE, which would also give up entries that can still be
-			// saved.
+			// Before reporting the hold, check that the entries are really lost. The hint below suggests FORCE, which
+			// would also give up entries that can still be saved.
 			if err := s.Cluster().Archive.CheckAbandon(ctx, d, lost); err != nil {
 				return d.Ref().Named(err)
 			}
@@ -97,9 +97,9 @@ func namedSurvivors(snapshot *state.Snapshot, d state.Desc, names []string) ([]r
 	return nil, nil
 }
 
-// heirOf chooses the node on which a stream continues when only its archive has survived. That is this node, unless
-// this node has a damaged replica and another node is connected. The stream later regains its full number of replicas
-// in its regions.
+// heirOf chooses the node on which a stream continues when only its archive has survived. It prefers a connected node
+// that is not a member, because the members' replicas are lost or damaged, and it tries this node first. The stream
+// later regains its full number of replicas in its regions.
 func heirOf(v *cluster.View, d state.Desc) replication.NodeID {
 	snapshot := v.Catalog.Snapshot()
 	self, _ := snapshot.Node(v.Node)

@@ -133,8 +133,8 @@ func reportNewConsumer(s Session, req consumer.CreateRequest, d state.Desc) {
 	WarnFewMembers(s, d)
 }
 
-// noticeBacklog tells the client how many existing entries a new consumer starts with, if any. This node learned
-// where the stream ends when it chose the consumer's start.
+// noticeBacklog tells the client how many existing entries a new consumer starts with, if any. It asks no other node,
+// because this node learned where the stream ends when it chose the consumer's start.
 func noticeBacklog(s Session, d, stream state.Desc) {
 	known, _ := s.Cluster().Engine.Known(stream.ID)
 	start := d.Consumer.Start.Entry
@@ -150,8 +150,8 @@ func noticeBacklog(s Session, d, stream state.Desc) {
 		WithHint("To skip them, run ALTER CONSUMER %s RESTART FROM %d before it is read.", quote.Name(d.Name), known.Commit+1))
 }
 
-// createConsumer creates a consumer. A role that may not create a consumer with a hold can still find an existing one
-// with IF NOT EXISTS.
+// createConsumer creates a consumer. Only the stream's owner may create one with a hold, which keeps unread entries
+// from being trimmed. Other roles can still find an existing consumer with IF NOT EXISTS.
 func createConsumer(ctx context.Context, s Session, req consumer.CreateRequest) (d state.Desc, created bool, err error) {
 	refusal := mayHold(s, req.Stream)
 	if !req.Hold || refusal == nil {

@@ -25,7 +25,7 @@ import (
 type recovery struct {
 	survivors map[replication.NodeID]replication.Status
 	lost      []string // the nodes of the other replicas
-	void      []string // nodes whose void copies are longer than every survivor's log
+	void      []string // nodes with a void copy (one that no longer counts) that is longer than every survivor's log
 }
 
 // IsRecovery reports whether a statement is ALTER STREAM … RECOVER.
@@ -149,7 +149,8 @@ func planRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []st
 			Hint:    fmt.Sprintf("Name all that are left: RECOVER FROM %s.", strings.Join(all, ", ")),
 		}
 	}
-	// The stream's members may have changed since, and any remaining node may have its newest entries.
+	// The catalog itself was recovered, so it may have lost changes of the stream's members. Any remaining node may
+	// then have the stream's newest entries, and not only the named ones.
 	if d.Recovering.Stale() {
 		return r, &pgerror.Error{
 			Code:    pgerrcode.ObjectNotInPrerequisiteState,

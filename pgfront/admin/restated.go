@@ -12,9 +12,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A program applies its file of definitions at every start, and must be able to start in a region that is cut off
-// from the catalog. The members of its independent streams can confirm their own definitions. But the file also has
-// owners, grants and other streams.
+// A program applies its file of definitions at every start, and must be able to start in a region that is cut off from
+// the catalog. The members of its independent streams can confirm their own definitions. But the file also states
+// owners, grants and other streams, which only the catalog can confirm.
 //
 // So in such a region, a statement of the kind that walle schema prints succeeds if it only restates what this node's
 // catalog already has. The client gets a warning, because the catalog may have changed on the other side of the
@@ -82,7 +82,7 @@ func restatesIndex(s Session, stmt *sql.CreateIndex) bool {
 // statedRights is a statement about owners or grants.
 type statedRights struct {
 	roles []sql.Role // the roles that the statement names
-	takes bool       // see the parameter takes of changeRights
+	takes bool       // the statement may remove rights; see changeRights
 	// revokes is true for a kind of REVOKE that walle schema never prints. Such a statement must not appear to succeed
 	// while a grant may still exist.
 	revokes bool

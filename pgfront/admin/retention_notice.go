@@ -34,8 +34,8 @@ func ageText(age time.Duration) string {
 	return fmt.Sprintf("%.6g %s", float64(age)/float64(unit), name)
 }
 
-// expiryTimeout limits how long to wait for a stream's entries. It must be possible to alter the limits of a stream
-// that has no majority.
+// expiryTimeout limits how long findExpiry waits for a stream's entries. It is short because ALTER must be able to
+// change the limits of a stream that has no majority, and so cannot be read.
 const expiryTimeout = time.Second
 
 // expiry describes the entries of a stream that already exceed its new retention limits.

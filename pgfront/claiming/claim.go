@@ -56,8 +56,8 @@ func (c *Claim) Desc() *state.Desc { return c.desc.Load() }
 func (c *Claim) rename(now state.Desc) { c.desc.Store(&now) }
 
 // IsCounted reports whether the program may rely on the lease's duration. That is so if the claim has a token, or if
-// the program renews the lease itself. Any other claim ends with its session, so it must not promise any time. end.go
-// explains why.
+// the program renews the lease itself. Any other claim is released as soon as its session ends, so its client must not
+// be promised that the lease will last. end.go explains why.
 func (c *Claim) IsCounted() bool { return c.counted.Load() }
 
 // Count records that the program relies on the lease, so that IsCounted returns true. Call it before answering a RENEW.
@@ -137,7 +137,7 @@ func (c *Claim) release(ctx context.Context) error {
 }
 
 // drop ends the claim without releasing its lease, and waits until the claim has ended. Without the wait, the session's
-// next claim would fence c, and the client would be told of a loss.
+// next claim could fence c while c is still active, and the client would be told that it has lost a claim.
 func (c *Claim) drop(ctx context.Context) error {
 	c.Drop()
 	select {

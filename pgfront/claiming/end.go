@@ -18,9 +18,9 @@ import (
 //  2. The pool sends DISCARD ALL, to prepare the session for its next client.
 //  3. If that released the claim, B would lead at once, beside A.
 //
-// So if a program relies on its lease, only RELEASE ends that lease early. In all other cases the claim is detached:
-// the session loses it, and its lease is left to expire. Any other claim has promised no time, so it is released with
-// its session.
+// So if a program relies on its lease (Claim.IsCounted), only RELEASE ends that lease early. When such a claim ends in
+// any other way, it is detached: the session loses it, and its lease is left to expire. A claim that is not counted has
+// promised its program no time, so it is released with its session.
 
 // Release is RELEASE.
 func (s *Set[C]) Release(ctx context.Context, desc state.Desc) error {
@@ -37,8 +37,9 @@ func (s *Set[C]) Release(ctx context.Context, desc state.Desc) error {
 var ErrInUse = errors.New("the session already holds the stream")
 
 // MakeWay ends the session's current claim of a stream, before the session claims the stream again. If the new claim is
-// a later attempt with the same token, the new claim need not wait for the old lease. The old lease is then kept, to
-// hold off rivals. Any other CLAIM needs FORCE to replace a claim that is in use.
+// a later attempt with the same token, the new claim need not wait for the old lease. The old lease is then left
+// running, so that no other client can take the stream in between. Any other CLAIM needs FORCE to replace a claim that
+// is in use.
 func (s *Set[C]) MakeWay(ctx context.Context, desc state.Desc, mode engine.Mode, next replication.Attempt) error {
 	held, ok := s.byStream[desc.ID]
 	if !ok {

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// keptPlace is the position in the queue of waiting claims that the session's last CLAIM had, if that CLAIM failed.
-// To notice a frozen node, a program such as package client waits with many short CLAIM statements. It would starve
-// if each of them started at the end of the queue.
+// keptPlace is the position in the queue of waiting claims that the session's last CLAIM had, if that CLAIM failed. To
+// notice a frozen node, a program such as package client waits with many short CLAIM statements instead of one long
+// one. The program would starve if each statement started at the end of the queue.
 type keptPlace struct {
 	stream replication.StreamID
 	place  *engine.Place

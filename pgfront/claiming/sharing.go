@@ -13,8 +13,8 @@ import (
 // So the first RENEW renews all leases of the session, and the other RENEWs find their work done. That is safe
 // because valid_ms is computed from the lease that the members have really granted.
 
-// sharedLeases are the leases of a session with Options.SharesSession. It is safe for concurrent use, because writers
-// renew by token from another session when slow disks block their own.
+// sharedLeases are the leases of a session with Options.SharesSession. It is safe for concurrent use, because a writer
+// whose session is blocked by slow disks renews its claim from another session, by its token.
 type sharedLeases struct {
 	mu sync.Mutex // guards what follows
 	// renewed holds the time at which each claim's own RENEW was last answered. For half a lease after that, the RENEWs

@@ -6,9 +6,10 @@
 //	Snapshot ─┤                             └─ CREATE … IF NOT EXISTS warns of them
 //	          └─ Dump ────▶ Statements ──────── walle.definitions, for walle schema
 //
-// The rules of Compare let an older version of a program start beside a newer one. A difference is either Applied,
-// Kept with a warning, or Impossible, which is an error. Drivers hide warnings, so if a program may rely on the
-// stated value, the difference is Kept only if the catalog shows that the statement is the outdated one:
+// The rules of Compare let an older version of a program start beside a newer one. A difference is either Applied, Kept
+// with a warning, or Impossible, which is an error. Drivers hide warnings, so a program would not notice that a stated
+// value was ignored. If a program may rely on that value, the difference is therefore Kept only if the catalog shows
+// that the statement is outdated:
 //
 //  1. What is not stated stays.
 //  2. A former type, a former shorter retention, and a column or a NOT NULL that was dropped, are Kept. So are a few

@@ -7,8 +7,9 @@
 //
 // The unique key of a table adds an index of the same kind (derived.go).
 //
-// An index hides no entry as long as the builder and a query agree on the value of each entry, and on its hash and rank
-// (value.go, rank.go). Everything that this agreement depends on is part of the index's fingerprint (registry.go).
+// An index hides no entry as long as the builder and a query agree on the value of each entry, and on that value's hash
+// and rank, which is its sort key (value.go, rank.go). Everything that this agreement depends on is part of the index's
+// fingerprint (registry.go).
 //
 // To test it: go test ./pgfront/index ./pgfront ./sqltests
 package index

@@ -30,7 +30,7 @@ const (
 // Use is one key of one row. For a unique key, Version is 1 and Stored is 0.
 type Use struct {
 	Row     int64
-	Further int   // see state.KeyValue
+	Further int   // the number of an additional unique key of a table, or 0 for the stream's main key
 	Version int64 // the version that the row gives; 0 for the next one
 	Stored  int64 // the key's version in the stream. It is read only from the key's first row
 }

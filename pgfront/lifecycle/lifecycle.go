@@ -278,7 +278,7 @@ func (l *Lifecycle) IsStopped() bool {
 	return l.stopped
 }
 
-// IsEnding reports whether Leave or Stop was called. It takes no lock.
+// IsEnding reports whether Leave, Stop or Expel was called. It takes no lock.
 func (l *Lifecycle) IsEnding() bool { return l.ending.Load() }
 
 // Turns returns the session's handle in the scheduler that shares out the processors.
@@ -307,5 +307,5 @@ func clip(text string) string {
 	return text
 }
 
-// waitsForMemory is the state of a session that waits for a loan.
+// waitsForMemory is the state of a session that waits to borrow memory from the node's budget.
 const waitsForMemory = "waiting for memory"

@@ -8,19 +8,21 @@
 // the apply worker.) Exactly-once delivery rests on seven rules. If one is broken, rows are lost or doubled, mostly
 // without an error:
 //
-//	R1  A transaction ends after its commit, and not after the next commit. A subscriber's two workers hand a
-//	    table over at an end: one applies the commits before it, the other those from it on.    lsn.go
-//	R2  A keepalive never names more than was sent. The subscriber takes it for received.      sender.go
-//	R3  A transaction ends with the same entry each time it is sent. The two workers read them
-//	    on two connections, and an end on one must be an end on the other. No position that is
-//	    sent before its commit counts for any of its entries.                                  encoder.go
+//	R1  A transaction's end position lies after its commit position, and not after the next commit. The two
+//	    workers hand a table over at an end position: the sync worker applies the commits before it, and
+//	    the apply worker those from it on.                                                     lsn.go
+//	R2  A keepalive never names a position beyond what was sent, because the subscriber
+//	    takes that position as received.                                                       sender.go
+//	R3  A transaction ends with the same entry each time it is sent. The two workers read on
+//	    two connections, and an end on one must be an end on the other. A position that is sent
+//	    before a transaction's commit confirms none of that transaction's entries.             encoder.go
 //	R4  An unconfirmed entry that was trimmed is an error. So is a stream that was dropped,
 //	    recreated or recovered, because its ids may mean other entries, and a position
 //	    that the slot cannot have sent.                                               slot.go, sync.go
-//	R5  A message's position plus its length never counts for a later entry.
+//	R5  A message's position plus its length never confirms a later entry.
 //	    Many clients confirm that sum.                                                         sum.go
 //	R6  A table is not handed over before it has all that the apply worker has discarded.      handover.go
-//	R7  The position of pg_current_wal_lsn() counts for no entry. It may be another stream's.  lsn.go
+//	R7  The position of pg_current_wal_lsn() confirms no entry. It may be another stream's.    lsn.go
 //
 // Start at Sender.Run.
 //

@@ -81,7 +81,7 @@ func (s *Sender) confirmOnce(ctx context.Context) error {
 	s.mu.Lock()
 	flushed, guessed := s.status.Flushed.Entry(), s.guessed
 	s.mu.Unlock()
-	if guessed { // otherwise the next start could send the second half of a transaction again, by itself
+	if guessed { // round down to a whole transaction, or the next start could send only the second half of one
 		var err error
 		if flushed, err = s.Source.WholeGroups(ctx, flushed); err != nil {
 			return err

@@ -7,23 +7,25 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// PostgreSQL fills a new table through a second slot, up to the position of its apply worker, which has discarded
-// the entries before that. But an apply worker that has just connected does not know its position:
+// A PostgreSQL subscriber fills a new table with a sync worker, which reads through a second slot. Meanwhile the
+// subscription's apply worker discards the table's entries. So the sync worker has to read up to the apply worker's
+// position, which is its goal. But an apply worker that has just connected does not know its position:
 //
 //	1. The apply worker discards entries 1 to 100, confirms them, and loses its connection.
 //	2. It asks for 0/0, since it has applied nothing. Its slot goes on after entry 100.
 //	3. Before the keepalive with that position arrives, it tells the sync worker to catch up with 0/0.
 //	4. The sync worker is there already, and calls the table filled. The apply worker adds entry 101.
 //
-// To send the keepalive in one packet with the answer to START_REPLICATION would only make that rarer. Nor can the
-// two slots be compared: a sync worker says neither where it has stopped nor to which subscription it belongs.
-// Instead a table is handed over only if both of these hold (R6):
+// Sending the keepalive in one packet with the answer to START_REPLICATION would only make that race rarer. Nor can the
+// two slots be compared: a sync worker says neither where it has stopped nor to which subscription it belongs. Instead
+// a table is handed over only if both of these hold (R6):
 //
-//   - The sync worker's goal is beyond its start. The worker compares the two after each commit, so it first gets an
-//     empty transaction that ends at its start, and then a keepalive beyond that, which it has to answer.
-//   - The sync worker had its goal by then. It waits for one only while there is an apply worker. Otherwise it begins
-//     to stream, and the next apply worker can end the sync anywhere. So an apply worker that comes back without its
-//     position first interrupts the syncs that may be its own: see Slot.InterruptsSyncs.
+//   - The sync worker's goal is beyond its start. The worker compares its position with its goal after each commit.
+//     So it first gets an empty transaction that ends at its start, and then a keepalive beyond the start. A worker
+//     whose goal is not beyond its start stops at that transaction, and never answers the keepalive.
+//   - The sync worker already had its goal during that test. It waits for a goal only while there is an apply worker.
+//     Otherwise it begins to stream, and the next apply worker can end the sync anywhere. So an apply worker that
+//     comes back without its position first interrupts the syncs that may be its own: see Slot.InterruptsSyncs.
 //
 // Otherwise the sync worker gets an error before it has committed that the table is filled. PostgreSQL tries again,
 // and keeps the rows. TestEveryHandOver explores all interleavings of the two workers.

@@ -18,14 +18,18 @@ import (
 //	2            vague, and counts for nothing: pg_current_wal_lsn(), a sum, or a row that no other digit suits
 //	any other    a sum. It does not say which entry was reached, unless it is that of a commit of test_decoding
 //
-// If pgoutput's commit message were sent at the end, its sum would be one beyond the commit of a later entry, which
-// is what other clients report. Nothing that a client sends tells these two apart.
+// If pgoutput's commit message were sent at the transaction's end position, its sum would be the commit position of a
+// later entry plus 1. The clients that add 1 report that same value for the later entry, and nothing that a client
+// sends tells the two cases apart.
 //
-// A length that is a multiple of 16 keeps the digit, so such a row is sent at a vague position.
+// If a row's length is a multiple of 16, its sum has the same last digit as its position. So such a row is sent at a
+// vague position.
 //
-// A commit of test_decoding is sent at its end, since it has no other way to name that. But if it has 16 bytes or more,
-// as with include-timestamp, its sum may mean a later entry. Then it is sent at a spare position, which counts as the end.
-// These are 9 and A for an even entry, C and D for an odd one, so that the sum of 16 or 48 bytes is at none.
+// The commit message of test_decoding is sent at the transaction's end position, because the message has no field for
+// that position. But if the message has 16 bytes or more, as with include-timestamp, its sum may mean a later entry.
+// Then it is sent at a spare position, which counts as the end. The spare positions end in 9 and A for an even entry,
+// and in C and D for an odd one. They alternate so that adding 16 or 48 bytes to a spare position does not give the
+// spare position of another entry.
 
 // commitLengthMax is at least the length of any plugin's commit message.
 const commitLengthMax = 64

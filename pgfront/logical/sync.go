@@ -14,8 +14,8 @@ import (
 // Sync is the start of the second slot through which PostgreSQL fills a new table.
 //
 // Until PostgreSQL has started a worker to fill the table, it discards and confirms the entries that the subscription's
-// own slot sends, so retention may remove those entries. The entries cannot be held until the second slot is created,
-// because with copy_data = false it never is, and a publisher is not told of that option.
+// own slot sends, so retention may remove those entries. The publisher cannot keep them until the second slot is
+// created. With copy_data = false there never is a second slot, and a publisher is not told of that option.
 //
 // Nor is a publisher told to which subscription the table belongs. But that subscription's apply worker stands still
 // until the table has caught up. So that worker can be recognized: it streams as the same user, and does not answer

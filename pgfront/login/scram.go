@@ -82,7 +82,8 @@ func (a *Authenticator) verifierOrMock(roles *rights.State, role string) scram.S
 const mockSalt = 16
 
 // mockVerifier returns a fake verifier for a role that has none. No password matches it. Its salt is stable and the
-// same on all nodes, like the salt of a real verifier. Nobody outside the cluster can compute the salt.
+// same on all nodes, like the salt of a real verifier. The salt is derived from the cluster's number, so a client that
+// does not know that number cannot compute it.
 func (a *Authenticator) mockVerifier(role string) scram.StoredCredentials {
 	part := func(of string) []byte {
 		mac := hmac.New(sha256.New, []byte("walle mock "+of+" "+markOf(a.cfg.Catalog.Number())))

@@ -38,9 +38,9 @@ type Startup struct {
 // Setting is a run-time parameter as a client gives it, with its name in lower case.
 type Setting struct{ Name, Value string }
 
-// relayMark is the startup parameter that a relay adds, with the number of the target cluster. A client with this
-// mark is never relayed again, because two clusters may name each other. The mark also lets a node of a third
-// cluster, which has taken over the address, refuse the client.
+// relayMark is the startup parameter that a relay adds, with the number of the target cluster. A client with this mark
+// is never relayed again. Otherwise two clusters that name each other could relay it in a loop. The mark also lets a
+// node of a third cluster, which has taken over the address, refuse the client.
 const relayMark = "_pq_.walle_cluster"
 
 func markOf(cluster uint64) string { return fmt.Sprintf("%016x", cluster) }

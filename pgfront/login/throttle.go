@@ -16,14 +16,15 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// throttle slows down clients that guess passwords. After some failures, everybody who tries the same role from the
+// throttle slows down clients that guess passwords. After some failures, every client that tries the same role from the
 // same address waits for a moment. The same happens to an address from which many roles are tried. For an address, each
 // role counts once however often it fails: a team that retries an old password must not delay the others behind its
 // proxy. Clients at other addresses do not wait, so guesses cannot lock a role out.
 //
 // A client waits before it is asked for its password, so a client with the right password waits too. A pause after a
-// wrong password would be useless: a guesser need not wait for the answer. All clients may have the address of a proxy,
-// so they wait side by side, and queue only when there are many.
+// wrong password would be useless: a guesser need not wait for the answer. Many honest clients may share the address of
+// a proxy. So the waits of clients overlap instead of adding up, as long as no more than maxRate clients arrive in a
+// second.
 type throttle struct {
 	seed maphash.Seed
 

@@ -12,8 +12,8 @@
 //     arises later ends the page with ErrChanged, and leaves the verdict to the next call.
 //  3. A page is at the end only if a majority has confirmed that end.
 //  4. Two logs that have the same term at an entry are equal up to there, and a recovery continues with greater terms.
-//     So an entry with the term of a checked position is of the same history. Before any other term is accepted, the
-//     checked position is read once more. That needs no news of the recovery, which may reach this node late.
+//     So an entry with the term of a checked position is of the same history. Before a page accepts any other term,
+//     it reads the checked position once more. A page thus detects a recovery even if this node has not heard of it.
 //
 // To test it: go test ./pgfront/paging
 package paging

@@ -113,7 +113,7 @@ func (p *Page) termIfKept(ctx context.Context, id replication.EntryID) (replicat
 	return term, err
 }
 
-// accept applies rule 4 to an entry that has just been read.
+// accept applies rule 4 of the package comment to an entry that has just been read.
 func (p *Page) accept(ctx context.Context, next Position) error {
 	switch {
 	case p.checked.Term == 0: // the reader accepts any history
@@ -216,7 +216,8 @@ func (p *Page) take(ctx context.Context) error {
 
 func (p *Page) sizeOf(e *replication.Entry) int64 { return int64(len(e.Data)) + p.req.EntryBytes }
 
-// await waits for a commit. If none comes in time, this node may be cut off, so it asks a majority (rule 3).
+// await waits for a commit. If none comes in time, this node may be cut off, so it asks a majority (rule 3 of the
+// package comment).
 func (p *Page) await(ctx context.Context) error {
 	if p.deadline.IsZero() {
 		p.deadline = time.Now().Add(p.req.Wait)

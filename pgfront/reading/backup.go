@@ -107,8 +107,9 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 	return rows, nil
 }
 
-// pin pins a view, and returns the entry just before the backup's first entry. A backup is never a local read, so it
-// makes no pin in a session that is set to read locally.
+// pin fixes the range of entries that the view reads, and returns the entry just before the backup's first entry. In a
+// session that is set to read locally, it leaves the view without a pin. Such a pin would describe only this node's
+// replica, and a backup is never a local read.
 func (r *backupRelation) pin(ctx context.Context, v *streamView) (replication.Entry, error) {
 	prepare := v.checkPin
 	if v.reader.Settings.ReadsLocal() {
@@ -132,7 +133,7 @@ func (r *backupRelation) base(ctx context.Context, e *engine.Engine, d *state.De
 		return base, err
 	}
 	evicted := r.local && base.ID <= d.Extent().Last.ID
-	if pin.Confirmed && !evicted { // since the pin was made, the node may have heard of a failed trim
+	if pin.Confirmed && !evicted { // the trim is newer than the pin, and may have failed to reach a majority
 		if err := e.Ends.ConfirmTrim(ctx, engine.Target{Stream: d.ID, Config: d.Config}, base.ID+1); err != nil {
 			return base, err
 		}

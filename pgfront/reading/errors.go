@@ -7,7 +7,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// ErrChanged is the error for a transaction whose pin of a stream is no longer valid.
+// ErrChanged is the error for a transaction whose pin of a stream, the range of entries that it sees, is no longer
+// valid.
 func ErrChanged(stream, how string) error {
 	return errNotSerializable("Stream \"%s\" %s after the transaction had read it.", stream, how)
 }

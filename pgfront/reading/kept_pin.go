@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// KeptPin is a pin that lasts for a whole transaction, with a record of what the transaction has read through it.
-// Statements use copies of the pin, because a CLAIM may advance it.
+// A pin fixes the range of a stream's entries that reads see. KeptPin is a pin that lasts for a whole transaction, with
+// a record of what the transaction has read through it. Statements use copies of the pin, because a CLAIM may advance
+// it.
 type KeptPin struct {
 	*engine.Pin
 	pinKey
@@ -30,7 +31,8 @@ type pinKey struct {
 
 // noteRead records a read of a range of entries. The parameter commit is the last entry that the read can see. After a
 // CLAIM has advanced the pin, a read may fetch the new entries. But noteRead refuses a read that spans the old end.
-// Such a read may repeat an earlier one, and it could not be both repeatable and complete.
+// Such a read may repeat an earlier one. It would have to leave the new entries out to be repeatable, and to include
+// them to be complete.
 func (p *KeptPin) noteRead(entries relation.Span, commit replication.EntryID) error {
 	if seen := int64(p.Seen); p.Open && entries.From <= seen && min(entries.To, int64(commit)) > seen {
 		return p.ErrGrown(commit)

@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A tail sees new entries at every isolation level. But the appends of a SERIALIZABLE transaction may depend on what
-// its tail returned, so the tail counts as a read. That read ends at the last entry that the tail has returned, or
-// else where the stream ended when the tail began.
+// A tail is a scan that keeps waiting for new entries, and it sees them at every isolation level. But the appends of a
+// SERIALIZABLE transaction may depend on what its tail returned, so the tail counts as a read. That read ends at the
+// last entry that the tail has returned, or else where the stream ended when the tail began.
 
 // pinTail returns the pin for a tail of entries that begins now, or nil if it needs none.
 func (r *Stream) pinTail(ctx context.Context, entries relation.Span) (*KeptPin, error) {
@@ -43,7 +43,8 @@ func (r *Stream) pinTail(ctx context.Context, entries relation.Span) (*KeptPin, 
 // one tail can continue where another stopped.
 //
 // A tail that has paused, however, has told the client that there are no more rows. From then on no other tail may
-// advance the pin, because that tail's filter may hide entries that the paused one would have returned.
+// advance the pin. The other tail's filter may hide entries that the paused tail would have returned, and those entries
+// would count as seen.
 type pinnedTail struct {
 	relation.Rows
 	pin    *KeptPin

@@ -44,8 +44,8 @@ type confirmedStream struct {
 	lastTerm replication.Term // the term of entry pin.Commit, once a page has read it
 }
 
-// pageEnd is where the session's last page ended. A waiting walle.read() that starts there needs no new check of its
-// position, just as a tail would not.
+// pageEnd is where the session's last page ended. A waiting walle.read() that starts there merely continues the
+// previous read, like a tail, so its position needs no new check.
 type pageEnd struct {
 	position  paging.Position
 	recovered replication.ConfigNumber

@@ -11,8 +11,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Pins holds the pins that a transaction keeps at REPEATABLE READ and SERIALIZABLE. A rollback to a savepoint does
-// not undo them, because the client has seen the rows.
+// Pins holds the pins that a transaction keeps at REPEATABLE READ and SERIALIZABLE. Each pin fixes the range of one
+// stream's entries that the transaction sees. A rollback to a savepoint does not undo the pins, because the client has
+// seen the rows.
 type Pins struct {
 	reader   *Reader
 	list     []*KeptPin
@@ -78,8 +79,9 @@ func (ps *Pins) pin(ctx context.Context, views []*streamView) error {
 	return nil
 }
 
-// newPinner returns the pinner for a statement. Even the transaction's first pin must be confirmed by other nodes. If
-// that pin lagged, a stream that is pinned later would have to lag equally, and could hide the session's own writes.
+// newPinner returns the pinner for a statement. Even the transaction's first pin must be confirmed by other nodes. All
+// pins must show the same point in time. So if the first pin lagged, later pins would have to lag equally, and could
+// hide the session's own writes.
 func (ps *Pins) newPinner() *pinner {
 	p := ps.reader.newPinner()
 	if p.exact = ps.reader.Settings.Isolation() == settings.Serializable; !p.exact {

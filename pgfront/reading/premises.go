@@ -12,9 +12,9 @@ import (
 )
 
 // Premises are the entries of a shared stream that an INSERT has relied on: the entries that made the INSERT skip rows,
-// and the entries that precede its explicit versions. The map holds the highest such version of each key. If the
-// transaction's snapshot hid one of these entries, a key would appear both taken and absent, or its versions would have
-// a gap.
+// and the entries that precede its explicit versions. For each key, the map holds the highest version that the INSERT
+// has relied on. If the transaction's snapshot hid one of these entries, a key would appear both taken and absent, or
+// its versions would have a gap.
 type Premises map[state.KeyValue]int64
 
 // Add records that an INSERT relies on a key's entries up to a version.

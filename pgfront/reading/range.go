@@ -46,7 +46,8 @@ func (r *streamRows) Unread() int64 {
 	return 0
 }
 
-// Division implements relation.Divisible. It is called before each part, so it checks the permit as nextPage does.
+// Division implements relation.Divisible. It is called before each part of a parallel scan, so it checks that the role
+// may still read the stream, as nextPage does for each page.
 func (r *streamRows) Division() (relation.Division, bool) {
 	rest, ok := r.unread()
 	if !ok || !r.begun || r.at < len(r.ahead) || r.permit.Check() != nil {

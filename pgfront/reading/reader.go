@@ -116,7 +116,8 @@ type Buffer interface {
 	Appends() Appends
 	// Count returns the number of rows for any stream.
 	Count(replication.StreamID) int
-	// IsDrafted reports whether the transaction has changed a table. The catalog may then know it by another name.
+	// IsDrafted reports whether the transaction has uncommitted changes to a table's definition. The catalog may then
+	// know the table by another name.
 	IsDrafted(replication.StreamID) bool
 	// Decide waits until it is known which of the session's earlier rows are in the stream, and which buffered rows
 	// ON CONFLICT skips.

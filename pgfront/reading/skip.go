@@ -14,8 +14,9 @@ func (r *Stream) mustPassAll(spec *relation.ScanSpec) bool {
 	return r.reader.Consumers != nil && spec.Returned && !spec.Descending && spec.Entries.From > 0
 }
 
-// MaySkip implements relation.Log. A local read needs care: it succeeds up to the first entry that the node lacks,
-// whereas counting its entries would fail.
+// MaySkip implements relation.Log. A local read may skip only if this node has all entries of the range. Otherwise a
+// scan would return the rows up to the first missing entry, whereas counting the entries in order to skip them would
+// fail at once.
 func (v *streamView) MaySkip(ctx context.Context, spec relation.ScanSpec) bool {
 	if v.mustPassAll(&spec) {
 		return false

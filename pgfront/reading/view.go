@@ -13,7 +13,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// streamView is a stream in a snapshot. All its reads go through its pin.
+// streamView is a stream as one execution of a statement sees it. All its reads go through its pin, which fixes the
+// range of entries that they see.
 type streamView struct {
 	*Stream       // the stream as it was planned
 	buffered int  // how many rows the transaction had when the statement began; the statement does not see later ones
@@ -94,7 +95,9 @@ func (v *streamView) checkPin(ctx context.Context) error {
 
 // pinAlone pins a view that belongs to no snapshot.
 func (v *streamView) pinAlone(ctx context.Context, level engine.Consistency) error {
-	// Only a linearizable read checks the name again: a cursor may open its tail long after the name was looked up.
+	// A cursor may begin to read its tail long after the statement has looked up the stream's name, and the stream may
+	// have been renamed meanwhile. A linearizable read must notice that, so it looks the name up again. Other reads go
+	// on with the stream that the statement has found.
 	p := &pinner{reader: v.reader, level: level, renames: level == engine.Linearizable}
 	return p.pin(ctx, []*streamView{v})
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/walle-log/walle/query/syntax"
 )
 
-// Rules are the planned rules of one stream. Their rows have the columns of a rowcodec.Layout. One goroutine at a time
-// uses them.
+// Rules holds the computed defaults and the checks of one stream, ready to be evaluated. The rows that it works on have
+// the columns of a rowcodec.Layout, so they lack entry_id, term and appended_at. One goroutine at a time uses a Rules.
 type Rules struct {
 	rel      relation.Desc  // the relation, with only the columns of the Layout
 	defaults []*query.Exprs // one for each column; nil unless its default is computed
@@ -26,8 +26,8 @@ type Rules struct {
 	checks   []*query.Exprs // for each of rel.Checks
 }
 
-// Plan plans the rules of a relation from Describe. It asks for the session's planner only if a rule has an expression.
-// cache may be nil.
+// Plan parses and plans the computed defaults and the checks of rel, which must be a result of Describe. The parameter
+// session returns the session's planner. Plan calls it only if rel has such a default or check. cache may be nil.
 func Plan(session func() *query.Planner, cache *sql.Cache, rel *relation.Desc) (*Rules, error) {
 	r := &Rules{rel: relation.Desc{Schema: rel.Schema, Name: rel.Name, Columns: rel.Columns[entryColumns:], Checks: rel.Checks}}
 	r.defaults, r.checks = make([]*query.Exprs, len(r.rel.Columns)), make([]*query.Exprs, len(rel.Checks))
@@ -62,8 +62,8 @@ func Plan(session func() *query.Planner, cache *sql.Cache, rel *relation.Desc) (
 	return r, nil
 }
 
-// within adds the name of a default or check to an error. It clears the error's position, which does not refer to the
-// client's statement.
+// within adds the text of a default or check to an error, as its CONTEXT. It clears the error's position, which does
+// not refer to the client's statement.
 func within(err error, rule string) error {
 	if told, ok := errors.AsType[*pgerror.Error](err); ok {
 		told = new(*told)

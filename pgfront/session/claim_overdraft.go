@@ -18,8 +18,8 @@ func newOverdraft(c Config) *overdraft.Ledger {
 }
 
 // appendWithinSpace starts an append unless the storage quota refuses it. If the session has set settings.FreesSpace,
-// the append may exceed the quota and use a full disk's reserve, up to the limit of package overdraft. Beyond that
-// limit it is treated as an ordinary append.
+// the append may exceed the quota and use a full disk's reserve. Package overdraft limits how much such appends may
+// store. Beyond that limit it is treated as an ordinary append.
 func (c *Claim) appendWithinSpace(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) error {
 	var cancel func()
 	if req.UseReserve {

@@ -29,7 +29,8 @@ type Claims struct {
 	lastIDs map[replication.StreamID]*atomic.Int64
 }
 
-// NoteConsumer notes that the session reads a consumer, so an ACK may follow a failure: see pipeline.go.
+// NoteConsumer notes that the session reads a consumer. From then on the session watches for pipelined requests, so
+// that it can refuse an ACK that the client has sent before it knew of an error: see pipeline.go.
 func (cs *Claims) NoteConsumer() { cs.consumes = true }
 
 // AwaitAppends implements claiming.Session.

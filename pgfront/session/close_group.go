@@ -17,7 +17,8 @@ import (
 //	INSERT 0 1  ERROR           the rows are durable, and the error says so
 //	ERROR                       they are not, or their outcome is unknown
 //
-// The tag alone would not do: a Flush sends it early, and many drivers return only the error.
+// The INSERT's command tag alone would not prove that the rows are durable: a Flush sends it early, and many drivers
+// return only the error.
 
 // The CONTEXT of an error that follows appended rows ends with one of these texts, and the error carries the same
 // information in its fact batch_appended. A program that sees contextAppended repeats only its ACK. So that text is
@@ -27,7 +28,8 @@ const (
 	contextSomeAppended = "an earlier statement has appended rows"
 )
 
-// contextChanged is added to an error's CONTEXT, with the fact ddl_committed, if the batch has committed a draft.
+// contextChanged is added to an error's CONTEXT, with the fact ddl_committed, if the batch has committed a draft: a
+// transaction's changes to tables, roles and rights.
 const contextChanged = "the earlier changes of tables and rights were committed"
 
 // CloseGroup commits the rows and the draft that an implicit transaction has buffered so far.

@@ -18,7 +18,8 @@ type readerScan []consumer.Scan
 
 // BeginScan implements reading.Consumers.
 func (cs *Claims) BeginScan(stream *state.Desc, spec relation.ScanSpec) reading.Delivery {
-	// Such scans are tracked by the ids that they return: see ReturnedIDs.
+	// Only an ascending scan that has a lower bound, and whose rows go to the client, is tracked here. Other scans are
+	// tracked by the ids that they return: see ReturnedIDs.
 	if spec.Descending || !spec.Returned || spec.Entries.From <= 0 {
 		return nil
 	}

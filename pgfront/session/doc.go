@@ -18,9 +18,9 @@
 //
 // INSERT only buffers rows in the transaction's Group, and its answer begins a reply (reply.go). At the Sync, commit.go
 // starts the append, and the reply waits in the outbox for the quorum while the session goes on with the next message.
-// So one session has a thousand appends in flight, without a goroutine for any of them, and they are answered in their
-// order. Other statements first wait for those appends. The group of a shared stream goes to package sequencer instead
-// of a claim: see shared.go.
+// So one session can have a thousand appends in flight, without a goroutine for any of them, and they are answered in
+// their order. Other statements first wait for those appends. The group of a shared stream goes to package sequencer
+// instead of a claim: see shared.go.
 //
 // # What a statement may do
 //
@@ -55,7 +55,7 @@
 //	Resolver          finds the relations that a plan names               resolver*.go, name.go
 //	Channels          LISTEN                                              listen*.go
 //	followedStreams   warns a follower whose node is cut off              follow*.go
-//	ToldVersions      what a package believes of the versions of tables   table_view.go
+//	ToldVersions      what a client believes of the versions of tables    table_view.go
 //	AuditTrail        its lines in the audit trail                        audit.go
 //	Meter             counts its statements, and logs the slow ones       meter.go, metrics.go
 //	Reservation       its loans for a large message or row                reservation.go, large.go

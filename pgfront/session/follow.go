@@ -92,9 +92,10 @@ func (s *Session) awaitEntries(ctx context.Context, at reading.Place, wait func(
 // beatIfDue sends a heartbeat if the client has received nothing for heartbeat_interval. Entries that the query has
 // filtered out do not count as received. It returns when the next heartbeat is due, or zero if heartbeats are off.
 //
-// A client may use a heartbeat's value as its position, so the value normally stays at the last entry that the tail
-// has read. The exception is when no entry has arrived for a whole interval. Then the tail is known to be at the end
-// of the stream, even if it reads only the entries of one key.
+// A client may use a heartbeat's value as its position, so the value normally stays at the last entry that the tail has
+// read. The exception is when no entry has arrived for a whole interval. The tail is then known to be at the end of the
+// stream, so the heartbeat names the stream's last entry. That moves the position forward even for a tail that reads
+// only the entries of one key.
 func (s *Session) beatIfDue(at reading.Place, idleSince time.Time) (next time.Time, err error) {
 	interval := s.settings.Timeouts.Heartbeat
 	if interval == 0 {

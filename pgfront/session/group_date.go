@@ -11,16 +11,18 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// Snapshots cut streams by appended_at, so an entry must not be dated before anything that it depends on. A group has one
-// date, and keeps it once a client has been told:
+// A snapshot of several streams includes the entries up to a certain appended_at, so an entry must not be dated before
+// anything that it depends on. All rows of a transaction (its group) have one date, which cannot change once the client
+// has seen it. Without a further rule, this could happen:
 //
 //  1. Ben's block inserts a payment, and RETURNING shows the time 10:00.
 //  2. Anna takes a snapshot at 10:01. Then Cleo commits an order.
 //  3. Ben sees that order, adds its payment to his block, and commits. That entry is dated 10:00 too.
 //  4. Anna's snapshot has the payment without its order.
 //
-// So a transaction block learns the date of its rows only if it asks for their stamp, and then takes no more rows.
-// Statements that are sent together may learn it, unless further rows could depend on something newer.
+// So a transaction block learns the date of its rows only if it asks for just their term and appended_at (see
+// showsDate), and then takes no more rows. An implicit transaction may learn the date, and still takes further rows
+// unless they could depend on something newer.
 
 // showsDate reports whether a scan of the transaction's own rows must fix their appended_at. In a block, that is
 // necessary only if the query selects term and appended_at and no declared column. The command walle outbox runs such a

@@ -26,9 +26,9 @@ func reportLastEntry(s *Session, last replication.EntryID) {
 	settingsOwner{s}.ReportSetting(LastEntryStatus, value)
 }
 
-// LastEntry implements currval() for the stream with the given OID, and lastval() if the OID is 0. It returns the
-// last entry_id that the session was given. If that id belongs to an uncommitted row, the transaction must then get
-// this id or fail.
+// LastEntry implements currval() for the stream with the given OID, and lastval() if the OID is 0. It returns the last
+// entry_id that the session was given. If that id belongs to an uncommitted row, the row must get exactly this id at
+// the commit, or else the transaction fails.
 //
 // For a table with a counter, LastEntry returns the counter's last number instead. The exception is lastval() for a
 // client that sees tables as streams.

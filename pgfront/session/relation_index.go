@@ -5,7 +5,8 @@ import (
 	"github.com/walle-log/walle/pgfront/reading"
 )
 
-// openIndexes starts building indexes on this node. The processor time that this takes is not charged to any role.
+// openIndexes starts building indexes on this node. The processor time for each index is charged to the owner of its
+// stream.
 func openIndexes(n *Node) *index.Registry {
 	c := &n.cfg
 	r := index.NewRegistry(index.Config{Catalog: c.Catalog, Keys: c.Keys, Peers: c.Peers, Memory: n.memory, Node: c.Node,

@@ -19,8 +19,9 @@ import (
 //	ParseComplete  BindComplete | INSERT 0 1  BindComplete  [DataRow  INSERT 0 1]  ReadyForQuery
 //	                           from                          span
 //
-// If the append fails, its error replaces everything after from. The spans show what the append assigns to the rows, so
-// they are written again when that is known, or changes: see reply_results.go.
+// If the append fails, its error replaces everything after the offset from. A span holds the messages that show values
+// which the append assigns, such as entry ids. It is written again when those values become known, or change. A span
+// whose values are not known yet is a gap: see reply_results.go.
 //
 // Until the transaction ends, the messages are in the session's output, and the session's goroutine owns the reply. It
 // ends in one of three ways:
@@ -45,7 +46,7 @@ type reply struct {
 	// The session sets the following fields once, at the Sync and before the append starts. From then on they are read
 	// by the goroutine that resolves the append, and by the outbox's goroutine.
 	stream  replication.StreamID // names the stream in the error of an abandoned wait
-	series  *sequencer.Session   // abandoned together with the wait; nil unless the stream is shared
+	series  *sequencer.Session   // the session's appends to shared streams, which Abandon gives up; nil unless shared
 	inserts usage.Inserts        // the statements whose statistics record the outcome
 	rows    int                  // the number of rows in the group
 

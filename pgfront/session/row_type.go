@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/pgfront/reading"
 )
 
-// A statement can use the columns of a stream without reading the stream, as in jsonb_populate_record(NULL::logs,
-// $1). Such a statement pins nothing, so a lagging node would not learn of a new column, and would ignore that
-// column's field. The session therefore confirms the columns explicitly.
+// A statement can use the columns of a stream without reading the stream, as in jsonb_populate_record(NULL::logs, $1).
+// Such a statement asks no other node about the stream. So a node whose catalog lags would not learn of a new column,
+// and would ignore that column's field in the JSON. The session therefore confirms the columns explicitly.
 
 // ConfirmRowTypes confirms that the row types used by an INSERT into target are current. The INSERT stores its rows
 // permanently, so it fails if there is no confirmation, whatever read_consistency says. Each type is confirmed once

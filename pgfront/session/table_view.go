@@ -21,7 +21,7 @@ import (
 //  2. A migration adds the column version.
 //  3. The next row would store that 1 in the new column. A worker would take a job's first column for its version.
 //
-// Such a client gets 40001, after which all packages look at the table again.
+// Such a client gets 40001, after which each of WALLE's client packages reads the table's definition again.
 
 // tablesAsStreams reports whether the session sees tables as shared streams.
 func (s *Session) tablesAsStreams() bool {

@@ -12,7 +12,8 @@ import (
 // connected. A client need not wait for its answers, so after the client has gone, its appends still get the default
 // timeout.
 //
-// A shutdown ends the waits of all sessions in the same way, because any append_timeout may exceed the drain time.
+// A shutdown ends the waits of all sessions in the same way, because any append_timeout may exceed the time that a
+// shutdown leaves to sessions.
 type UnlimitedWaits struct {
 	session *Session
 	used    atomic.Bool     // the session has had append_timeout = 0, so such an append may be in flight

@@ -8,12 +8,13 @@ package settings
 //	in_hot_standby, pg_is_in_recovery()   primary, standby and prefer-standby
 //
 // A drained node answers both questions as a standby would. A node that is cut off changes only the first answer,
-// because otherwise prefer-standby would send all readers to the one node with stale rows. Failing the second question
-// would make all drivers skip the node. But pg_dump asks it too, and must work on a cluster's last survivor.
+// because otherwise prefer-standby would send all readers to the one node with stale rows. Answering the second
+// question with an error would make all drivers skip the node. But pg_dump asks that question too, and must work on a
+// cluster's last survivor.
 //
-// A node that is cut off poses only to the sessions that begin meanwhile. Older sessions have already chosen their
-// node, and a pool would close them although the partition may be about to end. The node leaves in_hot_standby out of
-// the parameters of the login, so that libpq asks with a query, as pgx and JDBC do anyway.
+// A node that is cut off poses as read-only only to the sessions that begin while it is cut off. Older sessions have
+// already chosen their node, and a pool would close them although the partition may be about to end. The node leaves
+// in_hot_standby out of the parameters of the login, so that libpq asks with a query, as pgx and JDBC do anyway.
 
 const inHotStandby = "in_hot_standby"
 

@@ -67,8 +67,9 @@ func (c *cursor) close(ctx context.Context) {
 	}
 }
 
-// markUsed acknowledges the position of an unused slot, which marks the slot as used. A subscriber may then return
-// with a later position even if none of its feedback was stored.
+// markUsed acknowledges the position of an unused slot, which marks the slot as used. An unused slot refuses a
+// subscriber that is ahead of it. Once the slot is used, a subscriber may return with a later position even if none of
+// its feedback was stored.
 func (c *cursor) markUsed(ctx context.Context) error {
 	if c.reader == nil || c.reader.Acked() || logical.IsSyncSlot(c.slot.Name) {
 		return nil

@@ -53,9 +53,9 @@ func (st *steward) run(stop <-chan struct{}) {
 	}
 }
 
-// measureSockets records how much memory the sockets use. If the total is large, it also caps the buffer of every
-// socket that holds data. Normally only sockets with long results are capped, because a client may send a whole
-// pipeline of statements before it reads any result.
+// measureSockets records how much memory the sockets use. If the total is large, it also caps the send buffer of every
+// socket that holds data. Otherwise only sockets with long results have a cap, because a client may send a whole pipeline
+// of statements before it reads any result, and those results have to fit into the buffer.
 func (st *steward) measureSockets(sessions []*conversation) {
 	cfg, total := st.server.cfg, int64(0)
 	for _, s := range sessions {
@@ -66,7 +66,7 @@ func (st *steward) measureSockets(sessions []*conversation) {
 		}
 		total += bytes
 	}
-	total &^= 1<<20 - 1 // round to whole MiB, since each reported change briefly stops all goroutines
+	total &^= 1<<20 - 1 // round to whole MiB: a reported change sets Go's memory limit, which briefly stops all goroutines
 	if total != st.sockets && cfg.NoteSockets != nil {
 		cfg.NoteSockets(total - st.sockets)
 	}
@@ -96,7 +96,7 @@ func (st *steward) relieve(stuck []stuckReader) {
 		held += r.bytes
 	}
 	excess, urgent := node.Excess(held)
-	if excess == 0 { // without an excess, only readers with large entries can block others
+	if excess == 0 { // memory is not short, but other readers may be waiting for the memory lent for large entries
 		excess = node.Awaited()
 		stuck = slices.DeleteFunc(stuck, func(r stuckReader) bool { return r.conv.Account().Borrowed(memory.Read) == 0 })
 	}
@@ -105,7 +105,8 @@ func (st *steward) relieve(stuck []stuckReader) {
 		if excess <= 0 {
 			break
 		}
-		// Count this reader even if it is not due yet, because otherwise a later reader would be ended in its place.
+		// Count this reader even if it has not been stuck long enough to be ended. Otherwise a reader later in the order
+		// would be ended in its place.
 		excess -= r.bytes
 		if urgent || r.stalled > stuckAfter {
 			r.conv.Conn().GiveUp(session.ErrStuck)

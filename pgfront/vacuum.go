@@ -18,7 +18,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// vacuumFull runs VACUUM FULL, which purges all nodes.
+// vacuumFull runs VACUUM FULL, which purges all nodes: it erases deleted data from their disks.
 func vacuumFull(ctx context.Context, s *session.Session, _ *sql.VacuumFull) error {
 	progress := purgeProgress{began: time.Now(), last: make(map[string]toldStep)}
 	held, err := s.Cluster().Purger.PurgeAll(ctx, func(n purge.NodeStatus) {

@@ -15,8 +15,8 @@ type aggState struct {
 	*aggInput
 	agg    builtins.Aggregator
 	number uint32 // identifies this state among the states that share its aggInput
-	// The sorter later holds rows that the aggregator gets only at the end, in sorted order. With ORDER BY, it holds
-	// all rows. With DISTINCT, it holds the rows that no longer fit into the table aggInput.seen.
+	// The sorter later holds the rows that the aggregator gets only at the end, in sorted order. With ORDER BY, that is
+	// all rows. With DISTINCT, it is the rows that arrive after the table aggInput.seen has run out of memory.
 	later *rowSorter
 }
 

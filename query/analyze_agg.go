@@ -72,9 +72,9 @@ func (c *aggCall) isVolatile() bool {
 	return isVolatile(c.filter) || slices.ContainsFunc(placesOf(c.args, c.order), func(e *expr) bool { return isVolatile(*e) })
 }
 
-// aggregateLevel returns how many query levels out an aggregate call belongs. The call belongs to the nearest query
-// whose columns it reads, or to its own query if it reads none. Errors are ignored here, since the later analysis of
-// the call reports them.
+// aggregateLevel returns the query to which an aggregate call belongs, as the number of levels outwards from s. The call
+// belongs to the nearest query whose columns it reads, or to its own query if it reads none. Errors are ignored here,
+// since the later analysis of the call reports them.
 func (a *analyzer) aggregateLevel(c *pg_query.FuncCall, s *scope) int {
 	if s.outer == nil {
 		return 0
@@ -146,7 +146,7 @@ func (a *analyzer) aggregateCall(f *overload.Function, args []expr, c *pg_query.
 	call := &aggCall{make: build, args: args, distinct: c.AggDistinct, strict: strict}
 	inner := s.aggregateArguments()
 	if c.Over != nil {
-		// A window aggregate runs over the grouped rows, and not over the rows of a group.
+		// The arguments of a window aggregate are evaluated after grouping, so they keep the state of the query's level.
 		inner = s.within(clauseAggArgs)
 	}
 	if call.order, err = a.aggregateOrder(c, inner, written); err != nil {

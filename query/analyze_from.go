@@ -65,8 +65,8 @@ func checkAliases(have, more namespace) error {
 // fromItem analyzes one item of FROM. The parameter siblings is the scope around the item. That scope holds the items
 // to the left, which only LATERAL items can see, and its outer scopes are the enclosing queries.
 //
-// The plan of a lateral item must be opened with the frame of siblings. Any other plan must be opened with the frame
-// one level further out.
+// At run time, each scope has a frame, which holds its current row. The plan of a lateral item must be opened with the
+// frame of siblings. Any other plan must be opened with the frame one level further out.
 func (a *analyzer) fromItem(n *pg_query.Node, siblings *scope) (*source, error) {
 	a.work.enter()
 	defer a.work.leave()
@@ -186,9 +186,9 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 	if err := src.names.rename(v.Alias, v.Location); err != nil {
 		return nil, err
 	}
-	// The query that reads the WITH query depends on the same outer rows as the WITH query itself. The loop moves the
-	// variable home outwards, up to the scope in which the WITH query is defined, and marks the scopes on the way.
-	// That last scope is marked too, because the reading query there may be another WITH query.
+	// A query that reads a WITH query depends on the same outer rows as that WITH query. So mark each scope between s and
+	// home, the scope that defines the WITH query, as using an outer row. Mark home too if the WITH query is correlated,
+	// because the reader may be another WITH query of that scope.
 	home := s
 	for range levels {
 		if c.varies() {
@@ -211,8 +211,9 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 	if c.volatile {
 		a.volatile++ // a WITH query that reads this one is volatile too
 	}
-	// A volatile WITH query that may be opened repeatedly counts as having another reader, so that it runs only once.
-	// Being opened by a lateral join does not count for a tail, since the tail's shared rows would be kept forever.
+	// The rows of a WITH query with several uses are computed once and shared. A volatile WITH query must run only once,
+	// so count an extra use if it may be opened repeatedly. A lateral join is no such reason if the WITH query has a
+	// tail(), since the shared rows of a tail would be kept forever.
 	if c.volatile && s.mayRepeat(!follows(c.q.plan)) {
 		*c.uses++
 	}

@@ -288,8 +288,8 @@ func relationSource(plan planNode, desc *relation.Desc, used []bool, as *pg_quer
 	return &source{plan: plan, names: names, width: len(desc.Columns), lateral: s.outer.referenced}, names.rename(as, 0)
 }
 
-// defaultBorder is the default of the argument border of walle.verify(), which decides where the reported runs of
-// entries end.
+// defaultBorder is the default for the argument border of walle.verify(). A reported run of entries ends at each multiple
+// of border.
 const defaultBorder = 4096
 
 // verify analyzes walle.verify('stream' [, border]), which checks this node's copy of a stream, and
@@ -329,9 +329,8 @@ func (a *analyzer) backup(c *pg_query.FuncCall, as *pg_query.Alias, s *scope) (*
 	return scanSource(newScan(archive.Backup(first, format, local != 0)), as, s)
 }
 
-// streamAndNumbers reads the arguments ('stream' [, n …]) of a function in schema walle. It stores the numbers in the
-// variables that the last parameter points to. An omitted number leaves its variable unchanged. The parameter names
-// has the name of each number, for error messages.
+// streamAndNumbers reads the arguments ('stream' [, n …]) of a function in schema walle. It stores the i-th number in
+// *to[i], and leaves that variable unchanged if the number is omitted. names[i] is the number's name in error messages.
 func (a *analyzer) streamAndNumbers(c *pg_query.FuncCall, names []string, to ...*int64) (relation.Relation, error) {
 	function := strings.Join(syntax.Names(c.Funcname), ".")
 	if len(c.Args) < 1 || len(c.Args) > 1+len(names) {

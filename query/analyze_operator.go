@@ -67,8 +67,8 @@ func (a *analyzer) plainOperator(name string, x *pg_query.A_Expr, s *scope) (exp
 	return a.binary(name, left, right, x.Location)
 }
 
-// comparedWithNull returns x if the expression is x = NULL and transform_null_equals turns it into x IS NULL.
-// Otherwise it returns nil.
+// comparedWithNull returns the operand e if x is e = NULL or NULL = e, and transform_null_equals turns that into e IS
+// NULL. Otherwise it returns nil.
 func (a *analyzer) comparedWithNull(name string, x *pg_query.A_Expr) *pg_query.Node {
 	tested, other := x.Lexpr, x.Rexpr
 	if !other.GetAConst().GetIsnull() {
@@ -202,8 +202,8 @@ func (a *analyzer) between(x *pg_query.A_Expr, s *scope) (expr, error) {
 	return shared.around(&junction{or: !not, args: []expr{there, back}}), nil
 }
 
-// inList analyzes x IN (list). A list of constants of one type becomes a comparison with an array. Any other list
-// becomes one comparison for each item, joined by OR, or by AND for NOT IN.
+// inList analyzes x IN (list). The list becomes an array if it has several items with a common type, and no item has a
+// column or a subquery. Otherwise each item gets its own comparison, and these are joined by OR, or by AND for NOT IN.
 func (a *analyzer) inList(name string, x *pg_query.A_Expr, s *scope) (expr, error) {
 	left, err := a.expr(x.Lexpr, s)
 	if err != nil {

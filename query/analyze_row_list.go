@@ -1,11 +1,12 @@
 package query
 
-// longRowList is the length from which the list of (x, y) IN ((1, 2), …) is hashed. With a shorter list, a scan can
-// look up each row instead.
+// longRowList is the number of rows from which the list of (x, y) IN ((1, 2), …) is put into a hash table. A shorter list
+// stays a series of comparisons, so that a scan can look up each row.
 const longRowList = 32
 
-// maybeHashedRows replaces the comparisons with each row of a long list by (x, y) IN (VALUES …), or its negation. ok
-// is false unless all rows consist of constants or parameters, and are compared with the same types.
+// maybeHashedRows takes the comparisons of (x, y) with each row of a long list, and returns the equivalent (x, y) IN
+// (VALUES …). If not is true, it returns the negation. ok is false unless all rows consist of constants or parameters, and
+// have the same types.
 func (a *analyzer) maybeHashedRows(comparisons []expr, not bool, at int32) (_ expr, ok bool) {
 	if len(comparisons) < longRowList {
 		return nil, false

@@ -458,8 +458,9 @@ func (a *analyzer) limits(stmt *pg_query.SelectStmt, s *scope) (limit, offset ex
 	return limit, offset, err
 }
 
-// sortLimit returns the LIMIT and OFFSET expressions for a step below the limit, which evaluates them a second time.
-// It returns nil if there is no limit, or if the step must not rely on it.
+// sortLimit returns the LIMIT and OFFSET expressions for a step such as a sort, which can then keep fewer rows. That step
+// evaluates them a second time, so the result is nil if either is volatile. It is also nil without a LIMIT, and for WITH
+// TIES, which may need more rows.
 func sortLimit(stmt *pg_query.SelectStmt, limit, offset expr) []expr {
 	if limit == nil || stmt.LimitOption == pg_query.LimitOption_LIMIT_OPTION_WITH_TIES || isVolatile(limit) || isVolatile(offset) {
 		return nil

@@ -25,7 +25,8 @@ type setCall struct {
 	unnamed bool // the function returns single values, and no OUT parameter names them
 	record  bool // the function returns rows, even if shape has only one column
 	scalar  expr // in place of fn and args: a function in FROM that returns one value
-	// acts says that the call may have an effect: pg_logical_slot_get_changes consumes the rows that it returns.
+	// acts says that the call may have a side effect. For example, pg_logical_slot_get_changes consumes the rows that it
+	// returns.
 	acts bool
 }
 

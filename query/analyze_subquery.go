@@ -60,8 +60,8 @@ func (a *analyzer) subquery(l *pg_query.SubLink, s *scope) (*query, error) {
 	return q, nil
 }
 
-// noteTwin marks a subquery as identical to an earlier one with the same text, so that either can match a key of GROUP
-// BY. Volatile subqueries are never identical, since their values differ.
+// noteTwin links a subquery to an earlier one with the same text, so that a subquery in the select list can match its twin
+// in GROUP BY. Volatile subqueries are never twins, since their values differ.
 func (s *scope) noteTwin(q *query, l *pg_query.SubLink) {
 	if s.level == nil || !s.level.after && s.clause != clauseGroup || q.volatile || len(s.statement().GetGroupClause()) == 0 {
 		return

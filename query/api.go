@@ -216,7 +216,7 @@ type Prepared struct {
 	spare  spareRun
 
 	readsNothing bool
-	hasTail      bool  // see analyzer
+	hasTail      bool  // the statement calls tail(), or a continuous walle.read()
 	readsAnew    *bool // nil until ReadsAnew has walked the plan
 }
 

@@ -10,14 +10,15 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// This file has the steps of a plan that implement relation.Batched. A batch passes through one step before the next
-// step sees its first row. Nobody can observe that order, because
+// This file has the steps of a plan that implement relation.Batched. A whole batch passes through one step before the next
+// step sees its first row. The result is the same as with one row at a time, because
 //
 //   - only expressions without side effects take part,
 //   - a step reads no more rows than it was asked for, and
 //   - a step that fails returns the rows before the failure, and keeps the error for Next.
 
-// mayHaveEffects reports whether it may matter when e is evaluated. e may be nil.
+// mayHaveEffects reports whether e is volatile or has a subquery, so that the time of its evaluation may matter. e may be
+// nil.
 func mayHaveEffects(e expr) bool { return e != nil && (isVolatile(e) || hasSubquery(e)) }
 
 // feed passes all rows of the input to the function add. If batched is true, it passes them in batches whenever the

@@ -6,9 +6,9 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// carrier saves memory in a step that keeps rows, such as a sort. It replaces each stored jsonb that the step does not
-// examine with the jsonb's plain text. A jsonb would be charged for the parsed tree that may be built for it later.
-// That tree is many times larger than the text, and would make the step spill early.
+// carrier keeps a step that holds rows, such as a sort, from spilling early. A jsonb that is held as text is charged for
+// the tree that may later be parsed from it, and that tree is many times larger than the text. So the carrier replaces
+// each such jsonb with a plain string, unless the step examines its column.
 type carrier struct {
 	looksAt columnSet // the columns that the step examines
 	held    columnSet // the columns in which a text stands in for a jsonb

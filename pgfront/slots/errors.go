@@ -38,7 +38,8 @@ func errNoPublication(name string) *pgerror.Error {
 		WithHint("Each stream is a publication of its own name. pg_publication lists those that the role may see.")
 }
 
-// isLost reports whether a consumer could not be claimed because the entries that it needs are gone.
+// isLost reports whether a consumer could not be claimed because the entries that it needs were trimmed, or its stream was
+// dropped.
 func isLost(err error) bool {
 	return engine.KindOf(err) == engine.KindTrimmed || errors.Is(err, consumer.ErrOrphaned)
 }
@@ -55,7 +56,7 @@ func describe(slot string, err error) error {
 		return logical.ErrTrimmed(slot, failed.First)
 	case failed.Kind == engine.KindNoStream:
 		return errNoSlot(slot)
-	case failed.Kind == engine.KindFenced: // the usual hint, to claim the consumer, would lock the subscriber out
+	case failed.Kind == engine.KindFenced: // the usual hint is to claim the consumer, which would lock the subscriber out
 		fenced := *failed
 		fenced.Hint = "Start the replication again. A subscription does that by itself."
 		return &fenced

@@ -51,7 +51,7 @@ const maxChanges = 16 << 20
 // Changes is pg_logical_slot_get_changes and its relatives.
 func (m *Manager) Changes(ctx context.Context, req pgcatalog.ChangesRequest) ([]pgcatalog.Change, error) {
 	upTo := logical.LSN(req.UpTo)
-	if upTo.IsVague() { // a client that has peeked up to there would consume entries that it has not seen
+	if upTo.IsVague() { // the position may be from pg_current_wal_lsn(), and so cover entries that the client has not seen
 		return nil, errVague(upTo).WithHint("Give NULL for all entries, or the lsn of a COMMIT.")
 	}
 	c, err := m.open(ctx, req.Slot)

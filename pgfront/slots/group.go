@@ -33,7 +33,8 @@ func (c *cursor) lastOfGroup(ctx context.Context, after replication.EntryID) (re
 	return 0, c.streamError(scan.Err())
 }
 
-// WholeGroups implements logical.Source. The slot's own position counts as the end of a group.
+// WholeGroups implements logical.Source. It rounds the given entry down to the end of a group. The slot's own position
+// counts as such an end.
 func (c *cursor) WholeGroups(ctx context.Context, entry replication.EntryID) (replication.EntryID, error) {
 	position := c.after
 	if c.reader != nil {
@@ -44,7 +45,7 @@ func (c *cursor) WholeGroups(ctx context.Context, entry replication.EntryID) (re
 	}
 	first, err := c.manager.Cluster.Engine.Limits.FirstOfGroup(ctx, c.borders(position+1), entry+1)
 	switch failed, ok := errors.AsType[*engine.Error](err); {
-	case ok && failed.Kind == engine.KindTrimmed: // the slot would be lost unless it advances to the given entry
+	case ok && failed.Kind == engine.KindTrimmed: // the slot's next entry is trimmed, so rounding down would leave the slot lost
 		return entry, c.confirmTrim(ctx, failed.First)
 	case err != nil:
 		return 0, c.streamError(err)

@@ -8,12 +8,16 @@ import (
 	"github.com/walle-log/walle/pgfront/logical"
 )
 
-// An apply worker that reconnects without its position must interrupt table syncs: logical/handover.go says why. The
-// two workers may be on different nodes, so the interruption goes through the catalog. The sync's slot is restarted
-// at its current position, which changes its StartID, or is dropped if it has no stream yet. A sync may complete only
-// if no other session has changed its slot since its worker connected.
+// A PostgreSQL subscriber fills a new table with a sync worker, which has a slot of its own. This is a table sync. The
+// sync worker then hands the table over to the subscription's apply worker. An apply worker that reconnects without its
+// position must interrupt the table syncs: logical/handover.go says why.
+//
+// The two workers may be on different nodes, so the interruption goes through the catalog. The sync's slot is restarted at
+// its current position, which changes its StartID. If that slot has no stream yet, it is dropped instead. A sync may
+// complete only if no other session has changed its slot since the sync worker connected.
 
-// Connected records that a subscriber has connected. The node's catalog should be fresh.
+// Connected records the catalog at the time when a subscriber connects, so that Stream can detect a later interruption.
+// The node's catalog should be fresh.
 func (m *Manager) Connected() { m.atConnect = m.Cluster.Catalog.Snapshot() }
 
 // interruptSyncs interrupts the table syncs that may belong to the cursor's subscription, if its apply worker has
@@ -74,8 +78,8 @@ func (c *cursor) isInterrupted(other *state.Snapshot) bool {
 	return c.isSync() && (!exists || d.Consumer.StartID != c.startID)
 }
 
-// finishSync returns the final result of START_REPLICATION, given the result so far. If it returns nil, a sync worker
-// hands its table over.
+// finishSync returns the final result of START_REPLICATION: an error if the cursor is a table sync that was interrupted,
+// and otherwise the given result. After a result of nil, a sync worker hands its table over to the apply worker.
 func (c *cursor) finishSync(ctx context.Context, result error) error {
 	if result == nil && c.isSync() {
 		if _, _, err := c.manager.fresh(ctx); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/query/pgcatalog"
 )
 
-// statusTimeout is how long a list waits for the position of a slot.
+// statusTimeout is how long List waits for the position of a slot.
 const statusTimeout = time.Second
 
 // List returns the rows of pg_replication_slots, given the sessions of all nodes.

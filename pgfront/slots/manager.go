@@ -67,8 +67,9 @@ type Manager struct {
 	Cluster *cluster.View
 	Session Session
 
-	checked replication.StreamID // the publication that was last checked, until a slot is created
-	// atConnect is the catalog when a subscriber connected, or last created a slot; nil once it has begun to stream.
+	checked replication.StreamID // the stream that last passed CheckPublications; Create clears it
+	// atConnect is the catalog as of the subscriber's connection, or of its last creation of a slot. Stream uses it to
+	// detect an interrupted table sync (see interrupt.go), and sets it to nil.
 	atConnect *state.Snapshot
 
 	mu        sync.Mutex // guards the following fields, including the values in the map
@@ -123,8 +124,9 @@ func within(ctx context.Context, d state.Desc, call func(context.Context) error)
 	return err
 }
 
-// Create creates a slot that is positioned before all entries. If the session has just checked a publication, the
-// slot holds that stream's entries from now on, because the subscription may be enabled much later.
+// Create creates a slot that is positioned before all entries. CREATE SUBSCRIPTION calls CheckPublications just before. In
+// that case the slot is bound to the checked stream at once, and keeps its entries from being trimmed, because the
+// subscription may be enabled much later.
 func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
 	checked := m.checked
 	m.checked = 0
@@ -195,7 +197,7 @@ func (m *Manager) Drop(ctx context.Context, c logical.DropSlot) error {
 	switch {
 	case err == nil:
 		defer release(ctx, reader)
-	case !isLost(err): // nobody can use a lost slot
+	case !isLost(err): // a lost slot cannot be claimed by any session, so it is safe to drop without a claim
 		return describe(d.Name, err)
 	}
 	return describe(d.Name, m.Cluster.Catalog.Statements.DropConsumer(ctx, d.Name, func(now state.Desc) error {
@@ -243,7 +245,7 @@ func (m *Manager) claim(ctx context.Context, d state.Desc, wait bool) (reader *c
 			reader, err = m.consumers().Claim(ctx, d.Name, req)
 			return err
 		})
-		// The name now refers to a different consumer from the one whose rights were checked.
+		// The slot was dropped and recreated meanwhile, so the claimed consumer is not the one whose rights were checked.
 		if err == nil && reader.Log().ID != d.ID {
 			release(ctx, reader)
 			return nil, errNoSlot(d.Name)

@@ -40,9 +40,10 @@ func (m *Manager) publication(ctx context.Context, name string) (state.Desc, err
 	return d, mayRead(actor, d)
 }
 
-// refillWarning returns a warning if a subscription that looks up a stream may be about to fill its table a second
-// time, and otherwise nil. A subscription connects under its own name, which is usually also its slot's name. This
-// cannot be an error, because another subscription may have the same name, or the table may have been emptied.
+// refillWarning returns a warning if the session is a subscription that may be about to fill its table from the stream a
+// second time. Otherwise it returns nil. It looks for the slot with the session's name, because a subscription connects
+// under its own name, which is usually also its slot's name. That is only a guess, and so no reason for an error: another
+// subscription may have the same name, or the table may have been emptied.
 func (m *Manager) refillWarning(ctx context.Context, stream state.Desc) *pgerror.Error {
 	if !m.Session.IsSubscription() {
 		return nil

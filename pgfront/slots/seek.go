@@ -27,7 +27,8 @@ func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN
 	if c.stream, err = c.manager.publication(ctx, cmp.Or(publication, c.slot.Name)); err != nil {
 		return err
 	}
-	// Retry a few times. An unbound slot does not hold back the retention, which may trim the first entry meanwhile.
+	// A slot without a stream does not hold back the retention, so the first entry may be trimmed while place runs. Retry
+	// a few times.
 	for range 3 {
 		if err = c.place(ctx, asked); engine.KindOf(err) != engine.KindTrimmed {
 			break
@@ -88,9 +89,9 @@ func (c *cursor) readBounds(ctx context.Context) (logical.Stream, error) {
 	return stream, nil
 }
 
-// checkUnbound returns an error if entries were appended and trimmed between a slot's creation and its first use. It
-// then binds the slot just before the last trimmed entry. That makes it an ordinary lost slot, which RESTART can
-// revive.
+// checkUnbound checks a slot that has no stream yet. It returns an error if entries were appended and trimmed between the
+// slot's creation and this first use. In that case it also binds the slot just before the last trimmed entry. The slot is
+// then lost like any other whose next entry is trimmed, and ALTER CONSUMER … RESTART can revive it.
 func (c *cursor) checkUnbound(ctx context.Context, stream logical.Stream) error {
 	if stream.First == 1 || logical.IsSyncSlot(c.slot.Name) { // checkSync checks where a sync slot has to begin
 		return nil
@@ -134,8 +135,8 @@ func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
 	return nil
 }
 
-// warnOfNoPosition warns a subscription that asks for no position, if a statement has moved its slot. Such a
-// subscription resumes wherever the slot is, which may not be where its table ends.
+// warnOfNoPosition warns a subscription that asks for no position, if a statement such as ALTER CONSUMER … RESTART has
+// moved its slot. The subscription resumes wherever the slot is, which may not be where its table ends.
 func (c *cursor) warnOfNoPosition(asked logical.LSN) {
 	if asked != 0 || !c.hasMoved || !c.reader.Moved() || !c.manager.Session.IsSubscription() {
 		return

@@ -43,7 +43,7 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	if err := c.seek(ctx, plugin.Publication(), asked); err != nil {
 		return c.finishSync(ctx, err)
 	}
-	if interrupted { // check this only after seek, so that the slot holds its entries until the next attempt
+	if interrupted { // checked only after seek has bound the slot, so that no entry is trimmed before the next attempt
 		return logical.ErrInterrupted()
 	}
 	if err := c.interruptSyncs(ctx, asked); err != nil {
@@ -73,12 +73,13 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	return c.finishSync(ctx, sender.Run(ctx, c.after))
 }
 
-// openOrReplace opens a slot, and recreates the slot if it is missing and is a sync slot, which fills a new table.
+// openOrReplace opens a slot. If the slot is missing and is a sync slot, through which a subscriber fills a new table,
+// openOrReplace creates it again.
 //
-// PostgreSQL drops such a slot before it commits that the table is filled. If it crashes in between, or the answer to
-// the drop is lost, it keeps asking for the missing slot. A new slot does no harm: the subscriber has kept its
-// position, and it comes here only while the subscription's own slot is streaming, so the stream is still the same.
-// The worker that finds no slot counts as interrupted, and the next one goes on.
+// PostgreSQL drops a sync slot before it commits that the table is filled. If it crashes in between, or the answer to the
+// drop is lost, it keeps asking for the missing slot. Recreating the slot is safe. The subscriber has kept its position,
+// and the stream is still the same, because a sync worker connects only while the subscription's main slot is streaming.
+// The sync worker that found no slot counts as interrupted (see interrupt.go), and its successor uses the new slot.
 func (m *Manager) openOrReplace(ctx context.Context, name string) (*cursor, error) {
 	c, err := m.open(ctx, name)
 	if !logical.IsSyncSlot(name) || !pgerror.HasCode(err, pgerrcode.UndefinedObject) {

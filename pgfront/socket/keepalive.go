@@ -14,8 +14,8 @@ type Keepalive struct {
 // MaxProbes is how many unanswered keepalives Linux can send.
 const MaxProbes = 127
 
-// maxSilence is how long a connection may be silent before it counts as dead. It is 0 if the system has a timeout of
-// its own, or if probes are off.
+// maxSilence is how long a connection may be silent before it counts as dead. It is 0, for no limit, if probes are off, or
+// if UserTimeout is set and the kernel therefore detects a dead peer itself.
 func (k Keepalive) maxSilence() time.Duration {
 	if !k.Probes.Enable || k.UserTimeout > 0 {
 		return 0

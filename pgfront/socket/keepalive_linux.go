@@ -28,9 +28,9 @@ func owesAnswer(info *unix.TCPInfo) bool {
 // two minutes apart, and the answer to the last one may be on its way.
 const lostWindowProbes = 3
 
-// tuneRetries sets the user timeout, and keeps window probes frequent enough for a dead client to miss lostWindowProbes
-// within its allowed silence. Linux before 6.15 lacks that option, and lets the interval of probes double up to two
-// minutes.
+// tuneRetries sets TCP_USER_TIMEOUT. It also sets TCP_RTO_MAX_MS, which keeps window probes so frequent that a dead client
+// misses lostWindowProbes of them within k.maxSilence. Linux before 6.15 lacks TCP_RTO_MAX_MS, and lets the interval
+// between probes double up to two minutes.
 func tuneRetries(conn *net.TCPConn, k Keepalive) {
 	interval := 2 * time.Minute
 	if silence := k.maxSilence(); silence > 0 {

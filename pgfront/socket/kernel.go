@@ -37,8 +37,8 @@ func (c *Conn) KernelBytes(stoppedReading bool) (bytes int64) {
 	return bytes
 }
 
-// GiveUp fails the stalled write with a reason, as if its timeout had passed. The writer may still send a farewell. If
-// the farewell stalls too, a second call resets the connection. Any goroutine may call it.
+// GiveUp makes a stalled write fail with the given reason, as if its timeout had passed. The session may still send a last
+// error message. If that write stalls too, a second call of GiveUp resets the connection. Any goroutine may call it.
 func (c *Conn) GiveUp(reason error) {
 	if c.sender.reason.Swap(&reason) != nil {
 		c.Reset()

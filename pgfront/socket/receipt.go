@@ -2,9 +2,10 @@ package socket
 
 import "time"
 
-// ExpectReceipt calls the given function if, after the given time, the kernel is retransmitting data and the other
-// machine has acknowledged nothing since this call. The program on that machine need not read the data. ExpectReceipt
-// does nothing on a system that does not report acknowledgements.
+// ExpectReceipt checks, after the duration within, whether sent data is reaching the other machine. It calls missed if the
+// kernel is then retransmitting, and nothing has been acknowledged since the call of ExpectReceipt. TCP's acknowledgement
+// is enough: the program on the other machine need not read the data. ExpectReceipt does nothing on a system that does not
+// report acknowledgements.
 func (c *Conn) ExpectReceipt(within time.Duration, missed func()) {
 	before, known := c.Peer()
 	if !known {

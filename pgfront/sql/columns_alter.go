@@ -29,7 +29,7 @@ type ColumnAction struct {
 	IfExists bool               // used by DropColumn and DropCheck
 	Cascade  bool               // used by DropCheck
 	Check    CheckDef           // used by AddCheck
-	Key      UniqueKey          // used by AddKey. If Key.Index is set, a DropCheck stands for DROP INDEX
+	Key      UniqueKey          // used by AddKey, and by a DropCheck that stands for DROP INDEX, which sets Key.Index
 	Using    *pg_query.TypeName // used by SetType: the type in USING name::type, or nil
 }
 

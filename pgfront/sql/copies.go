@@ -22,7 +22,7 @@ func (p piece) checkCopies() *pgerror.Error {
 		default:
 			dots = 1
 		}
-		if dots == maxNameParts { // the parser copies the name of a setting for each part
+		if dots == maxNameParts { // for a setting's dotted name, the parser copies the name once for each part
 			return p.errCopies(t).WithDetail("A name may have %d parts.", maxNameParts)
 		}
 	}

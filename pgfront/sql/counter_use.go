@@ -6,8 +6,9 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 )
 
-// noticesDraws reports whether an expression could observe when numbers were drawn from a counter. It could if it
-// moves a counter itself, or if it has a subquery, which may see the numbers of other sessions.
+// noticesDraws reports whether an expression could observe at what time numbers are drawn from a counter, which is the
+// sequence of a table's serial column. It could if it calls nextval() or setval(), or if it has a subquery, which may see
+// the numbers of other sessions.
 func noticesDraws(e *pg_query.Node) bool {
 	for range nodesOf[*pg_query.SubLink](e) {
 		return true

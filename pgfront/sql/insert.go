@@ -89,8 +89,8 @@ func returningReadsWith(n *pg_query.InsertStmt) bool {
 	})
 }
 
-// relation returns the name of the relation that a statement writes to or copies from. PostgreSQL's parser has
-// already truncated the name to 63 bytes, so its length is checked on the original tokens.
+// relation returns the name of a relation that a statement refers to. PostgreSQL's parser has already truncated the name
+// to 63 bytes, so its length is checked on the original tokens.
 func (p piece) relation(r *pg_query.RangeVar) (Name, *pgerror.Error) {
 	n := Name{
 		Database: r.GetCatalogname(),

@@ -12,8 +12,8 @@ import (
 //	INSERT INTO s VALUES (-1, 'a'), (2, $1)     INSERT INTO s VALUES ($2, $3) /*, ... */
 //	SELECT * FROM s WHERE n IN (1, 2, 3)        SELECT * FROM s WHERE n IN ($1 /*, ... */)
 //
-// The parser hashes that form while it has the tokens, so a statement whose tree or plan is cached costs nothing more.
-// The text is made only when it is needed.
+// The parser hashes the normal form while it has the tokens, and stores the hash in the statement. A cached statement is
+// therefore not hashed again. The text of the normal form is built only when Normalized is called.
 
 // Fingerprint returns a hash of the statement's normal form, which ignores white space and letter case. It is the
 // same on all nodes.
@@ -89,7 +89,7 @@ const (
 func (p piece) elements() iter.Seq2[int, element] {
 	return func(yield func(int, element) bool) {
 		setting, generated := p.settingValues(), p.generatedName()
-		more, moreEnd := 0, 0 // the tokens of the next elementMore
+		more, moreEnd := 0, 0 // the range of tokens that the next elementMore stands for
 		for i := 0; i < len(p.tokens); {
 			kind, end := elementToken, i+1
 			switch valueEnd := p.valueEnd(i); {

@@ -153,7 +153,7 @@ func (p piece) source() (Source, *pgerror.Error) {
 	} else {
 		src.shown = cmp.Or(p.withoutToken(), p.withoutCredentials())
 	}
-	if src.isSecret() { // a secret may be written like a name, and its hash would let others test their guesses
+	if src.isSecret() { // hash the masked text: a secret may be written like a name, and others could test guesses against its hash
 		p = pieceOf(src.shown)
 	}
 	src.fingerprint = p.fingerprint()

@@ -102,8 +102,8 @@ func (p piece) closing(i int) int {
 	return len(p.tokens)
 }
 
-// parseTree calls PostgreSQL's parser for a text that begins at the piece's
-// base and has been weighed.
+// parseTree calls PostgreSQL's parser for a text that begins at the piece's base. The piece must have passed weigh, which
+// refuses statements that could overflow the C stack.
 func (p piece) parseTree(text string) (*pg_query.Node, *pgerror.Error) {
 	if err := p.ask(bytesPerToken * p.tokensIn(text)); err != nil {
 		return nil, err

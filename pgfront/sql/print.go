@@ -50,9 +50,10 @@ func CutAtColumns(e *pg_query.Node) (texts, columns []string, err error) {
 	return append(texts, text[at:]), columns, nil
 }
 
-// printFaithfully prints e so that the text parses back to the same structure. pg_query's printer omits some
-// necessary parentheses, as in (a IS NULL)::int + 1. Its text is still used whenever it is correct, because catalogs
-// have stored such texts, and CREATE OR ALTER recognizes a check, default or index by its text.
+// printFaithfully prints e so that the text parses back to the same structure. pg_query's printer omits some necessary
+// parentheses, as in (a IS NULL)::int + 1. In such a case, every inner operation is put in parentheses. In all other cases
+// the printer's own text must be kept: existing catalogs store it, and CREATE OR ALTER recognizes a check, default or
+// index by its text.
 func printFaithfully(e *pg_query.Node) (string, error) {
 	plain, err := printPlain(e)
 	if err != nil {

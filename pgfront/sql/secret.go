@@ -92,8 +92,8 @@ func (p piece) takesToken() bool {
 	return p.isWord(p.tokens[0], "claim") || p.beginsWith([]string{"renew", "stream"})
 }
 
-// mayNameToken reports whether t is the name of the option "token", or a wrong name by which the client may have meant
-// that option.
+// mayNameToken reports whether t may be meant as the name of the option "token". That is true of every name except those
+// of the other options, so that a misspelled name does not reveal the token.
 func (p piece) mayNameToken(t token) bool {
 	return !slices.Contains([]string{"lease", "writer", "reader", "renew", "attempt"}, lower(unquote(p.text(t))))
 }

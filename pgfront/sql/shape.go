@@ -10,17 +10,18 @@ import (
 )
 
 // Some drivers write parameters into the text, so each of their queries has a different text: … WHERE entry_id > 4711.
-// Parsing takes a third of the time of such a query. But if two texts differ only in the digits of integers, then so do
-// their trees, and all locations are the same. So the second tree is copied from the first.
+// Parsing takes a third of the time of such a query. But if two texts differ only in the digits of their integers, their
+// trees differ only in the values of those integers, and even have the same locations. So the second tree is made by
+// copying the first and replacing the integers.
 
 const (
 	maxShapeBytes  = 4 << 10
 	maxShapeDigits = 9 // a longer integer may not fit int4, and would then be a different kind of node
 )
 
-// shapeOf returns the shape of a SELECT: its text with each digit of its integers replaced by 1. It also returns
-// those integers, or nil for any other statement. The digit cannot be 0, because the invalid text 1x2 would then have
-// the same shape as the number 0x2.
+// shapeOf returns the shape of a SELECT, which is its text with each digit of its integers replaced by 1. It also returns
+// the tokens of those integers, which are nil for any other statement. With 0 as the replacement, the invalid text 1x2
+// would have the same shape as the number 0x2.
 func shapeOf(query string) (shape string, integers []token) {
 	const verb = "select"
 	text := strings.TrimSpace(query)
@@ -48,7 +49,7 @@ type template struct {
 	integers []token
 
 	mu     sync.Mutex                  // guards what follows
-	model  Select                      // the first query's statement; it gets its own tree when t.values is set
+	model  Select                      // the first query's statement; findValuesLocked replaces its tree with a private copy
 	values map[int32]*pg_query.Integer // the tree's integer nodes by offset in the query; nil until the second query
 }
 

@@ -29,7 +29,7 @@ func NewSyntax[T any, S interface {
 	*T
 	OwnStatement
 }](keywords string) Syntax {
-	if len(keywords) < len("SELECT(") { // parseSQL and parseExpression overwrite the keywords with this text
+	if len(keywords) < len("SELECT(") { // parseSQL and parseExpression write up to this many bytes over the keywords
 		panic("sql: the keywords of a statement are too short: " + keywords)
 	}
 	return Syntax{tag: keywords, words: strings.Fields(lower(keywords)), new: func() OwnStatement { return S(new(T)) }}

@@ -182,7 +182,7 @@ func discarded(mode pg_query.DiscardMode) string {
 	return "ALL"
 }
 
-// options reads the options of EXPLAIN, COPY and BEGIN.
+// options reads a list of options of a PostgreSQL statement, such as EXPLAIN, COPY or BEGIN.
 func options(nodes []*pg_query.Node) []Option {
 	var list []Option
 	for _, node := range nodes {

@@ -13,8 +13,8 @@ type VacuumFull struct{ Source }
 func (*VacuumFull) Tag() string    { return "VACUUM" }
 func (*VacuumFull) Object() string { return "" }
 
-// vacuum accepts only VACUUM FULL without a table. Otherwise a script that vacuums each of its tables would purge the
-// whole cluster each time.
+// vacuum accepts only VACUUM FULL without a table. That statement erases deleted data from the disks of all nodes. If it
+// accepted a table, a script that vacuums each of its tables would repeat that work for every table.
 func (p piece) vacuum(src Source, n *pg_query.VacuumStmt) Statement {
 	full := false
 	for _, o := range options(n.GetOptions()) {

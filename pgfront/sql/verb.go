@@ -206,7 +206,7 @@ func (p *Parser) Literal() string {
 // Options reads a list of the form (name = value, …).
 func (p *Parser) Options() []Option { return p.options(false) }
 
-// options is like Options. If its argument is true, a value may be a parameter such as $1.
+// options is like Options. If parameters is true, a value may be a parameter such as $1.
 func (p *Parser) options(parameters bool) []Option {
 	var options []Option
 	seen := make(map[string]bool)

@@ -24,8 +24,8 @@ type Clause struct {
 // NewClause returns a Clause. The value is nil if the clause was omitted.
 func NewClause(name string, typ query.OID, value *sql.Value) Clause { return Clause{name, typ, value} }
 
-// PlanClauses plans a statement whose function runs with the values of the statement's clauses, and returns rows with
-// the given fields.
+// PlanClauses plans a statement that consists of clauses. The plan evaluates the clauses, and passes their values to run.
+// The parameter fields describes the rows that run returns.
 func PlanClauses(
 	env query.Env, clauses []Clause, fields []query.Field, run func(context.Context, []query.Value) (*session.Result, error),
 ) (Plan, error) {
@@ -56,8 +56,7 @@ func PlanClauses(
 	return plan, err
 }
 
-// DurationOf converts the interval v of a clause to a duration. If v is NULL, it returns the default in its last
-// argument.
+// DurationOf converts the interval v of the named clause to a duration. If v is NULL, it returns the parameter otherwise.
 func DurationOf(name string, v query.Value, otherwise time.Duration) (time.Duration, error) {
 	if v.IsNull() {
 		return otherwise, nil

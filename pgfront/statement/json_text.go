@@ -12,9 +12,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// As in PostgreSQL, the text form of bytea treats \\ as one backslash. So if a JSON text with escapes is appended to
-// a stream of bytes as a string, it would be stored as a different or invalid document. Entries cannot be corrected
-// afterwards, so such a text is refused.
+// As in PostgreSQL, the text form of bytea treats \\ as one backslash. So a JSON text with escapes, appended as a string
+// to a stream of bytes, would be stored as a different or invalid document. Entries cannot be corrected afterwards, so
+// such a text is refused.
 
 // CheckJSONText returns an error if a text that is about to be read as the data of an entry is JSON with a backslash.
 func CheckJSONText(text string) error {

@@ -14,8 +14,9 @@ var archiveDesc = relation.SystemDesc("archive", firstOID+40,
 	text("location"), text("endpoint"), text("state"), bigint("streams"), bigint("archived_bytes"), bigint("delete_after_ms"),
 	text("ownership"), text("timeline"))
 
-// listArchive shows the locations of the archive. Operators may delete a location that is not listed, so every role
-// sees every row, and the catalog must be fresh. Addresses and sizes are shown only to monitoring roles.
+// listArchive shows the locations of the archive. An operator may take a location that is not listed for unused, and
+// delete it. The list must therefore be complete: it comes from a fresh catalog, and every role sees every row. Addresses
+// and sizes are shown only to monitoring roles.
 func (w *schema) listArchive(ctx context.Context) ([][]query.Value, error) {
 	watcher, err := w.session.Actor()
 	if err != nil {

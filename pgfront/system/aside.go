@@ -15,8 +15,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// listAside returns the rows of walle.replicas for copies that are set aside on connected nodes. The result frozen
-// marks the copies whose rows replace those of a member's replica.
+// listAside returns the rows of walle.replicas for the copies that connected nodes have set aside. Such a copy is still on
+// disk, but takes no part in replication. The result frozen marks the members of recovering streams that get a row here,
+// so that listReplicas omits their ordinary row.
 func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value, frozen map[replicaKey]bool) {
 	var ids []replication.StreamID
 	for _, name := range l.names {

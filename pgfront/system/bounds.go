@@ -19,10 +19,11 @@ const (
 	timeoutPerStream = 100 * time.Microsecond
 )
 
-// boundsOf returns where the listed streams begin and end, at the session's read consistency. One stream without a
-// majority must not fail the whole list. For such a stream, boundsOf returns what this node knows, or nil if it knows
-// nothing or the session is linearizable. The exception is a linearizable query for just that stream, which waits and
-// fails as a read would.
+// boundsOf returns where the listed streams begin and end, at the session's read consistency.
+//
+// One stream without a majority must not fail the whole list. The element for such a stream is what this node knows. It is
+// nil if the node knows nothing, or if the session is linearizable. But if a linearizable query asks for just one stream
+// by name, boundsOf waits and fails as a read of that stream would.
 func (w *schema) boundsOf(ctx context.Context, l listing) ([]*engine.Bounds, error) {
 	level := w.session.Consistency()
 	linearizable := level == engine.Linearizable

@@ -12,8 +12,8 @@ import (
 var definitionsDesc = relation.SystemDesc("definitions", firstOID+60,
 	bigint("step"), text("kind"), text("stream"), text("consumer"), text("statement"), column("permitted", datum.BoolOID))
 
-// listDefinitions lists walle.definitions. It never falls back to a stale catalog, because running statements from a
-// stale catalog would undo later changes.
+// listDefinitions lists walle.definitions, the statements that recreate the catalog's objects. It never falls back to a
+// stale catalog, because a user who ran the stale statements would undo later changes.
 func (w *schema) listDefinitions(ctx context.Context) (rows [][]query.Value, err error) {
 	snapshot, err := w.session.FreshCatalog(ctx)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 var healthDesc = relation.SystemDesc("health", firstOID+20,
 	text("status"), text("problem"), text("node"), bigint("streams"), text("reason"), text("next_step"))
 
-// listHealth uses this node's own catalog: it is needed most when there is no majority to ask for a fresh one.
+// listHealth lists walle.health. It uses this node's copy of the catalog, because the list is needed most when there is no
+// majority to ask for a fresh catalog.
 func (w *schema) listHealth(ctx context.Context) ([][]query.Value, error) {
 	actor, err := w.session.Actor()
 	if err != nil {

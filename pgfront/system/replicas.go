@@ -140,8 +140,8 @@ func askByNode[T any](ctx context.Context, list []statusOf, ask func(context.Con
 	return known
 }
 
-// logTerm returns the term of a replica's log, or null while the replica is beginning a term. The term that the replica
-// has promised is not shown, because the claim may never win that term.
+// logTerm returns the term of a replica's log. It returns null if the replica has promised a term to a claim, but its log
+// has no term yet. The promised term is not shown, because the claim may still fail.
 func logTerm(s replication.Status) query.Value {
 	if s.Last == 0 && s.Promised > 0 {
 		return datum.Null

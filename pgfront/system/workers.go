@@ -42,7 +42,7 @@ func (w *schema) addWorkers(ctx context.Context, l listing, d state.Desc, row []
 // require reading the stream.
 func (w *schema) addBacklog(ctx context.Context, p state.Progress, row []query.Value, census bool) {
 	row[consumerInFlight], row[consumerDelayed], row[consumerParked] = number(p.InFlight), number(p.Delayed), number(p.Parked)
-	if !census || row[consumerStream].IsNull() { // the session does not see the stream
+	if !census || row[consumerStream].IsNull() { // the stream's column is null if the session may not see the stream
 		return
 	}
 	c, _ := w.cluster.Dispatch.Count(ctx, p) // entries that cannot be read count as waiting

@@ -15,8 +15,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// NodeDesc describes walle.verify_node, which shows faults on this node that calling walle.verify() for each stream may
-// miss. Like walle.backup_catalog, it exists for a command, and is not listed in the schema.
+// NodeDesc describes walle.verify_node. It shows the faults on this node that walle.verify() may miss, even if that is
+// called for each stream. The relation exists only for the command walle verify, so it is not listed in the schema.
 var NodeDesc = &relation.Desc{
 	Schema: "walle", Name: "verify_node", Kind: relation.KindView, EntryID: -1, AppendedAt: -1,
 	Columns: []relation.Column{text("stream"), bigint("stream_id"), bigint("first_entry_id"), bigint("entry_id"),

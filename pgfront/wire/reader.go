@@ -193,7 +193,8 @@ func (r *Reader) read() (int, error) {
 	return n, nil
 }
 
-// hasLong reports whether a long message has begun in the small buffer. The session may then have to wait for memory.
+// hasLong reports whether a long message has begun in the small buffer. The session may have to wait for memory before it
+// reads such a message.
 func (r *Reader) hasLong() bool {
 	for at := r.start; len(r.buf) < bufferSize && r.left == 0 && at+5 <= r.end; {
 		length := binary.BigEndian.Uint32(r.buf[at+1:])
@@ -218,8 +219,8 @@ func (r *Reader) grow() bool {
 	return true
 }
 
-// body consumes a message, and returns its body. The first argument is the message's length field, and the second is
-// the size of the message's header.
+// body consumes a message, and returns its body. The parameter length is the message's length field, and head is the size
+// of its header.
 func (r *Reader) body(length []byte, head int) ([]byte, error) {
 	n := int64(int32(binary.BigEndian.Uint32(length))) - 4
 	switch {

@@ -109,8 +109,8 @@ type numericSum struct {
 	average bool
 }
 
-// sumScale tracks the scale of a sum, which is the greatest scale among its values. It tells whether a value can be
-// removed from the sum without changing that scale.
+// sumScale tracks the scale of a sum, which is the greatest scale among its values. A moving window can remove a value
+// from the sum only if that scale stays the same.
 type sumScale struct {
 	greatest int
 	count    int64 // how many values have the greatest scale

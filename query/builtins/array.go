@@ -154,7 +154,7 @@ func arrayRemove(_ *Call, v []Value) (Value, error) {
 	if len(kept) == len(a.Elems) {
 		return v[0], nil
 	}
-	kept = slices.Clone(kept) // the size of a value does not count spare capacity
+	kept = slices.Clone(kept) // drop the spare capacity, which Value.Size would not count
 	out := datum.NewArray(a.Elem, kept)
 	if len(kept) > 0 {
 		out.Dims[0].Lower = a.Dims[0].Lower
@@ -268,7 +268,8 @@ func textToArray(c *Call, v []Value) (Value, error) {
 
 func cardinality(v Value) int64 { return int64(len(v.Array().Elems)) }
 
-// maxArray is PostgreSQL's limit on the number of elements in an array. WALLE's own limit is lower.
+// maxArray is PostgreSQL's limit on the number of elements in an array. It only appears in an error message: the limit
+// that arrayFill enforces is lower.
 const maxArray = 134217727
 
 // checkBounds checks the dimensions or lower bounds of array_fill.

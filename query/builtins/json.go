@@ -110,7 +110,8 @@ func access(find func(j *datum.JSON, key Value) *datum.JSON, asText bool) Fn2 {
 	}
 }
 
-// PlainMember converts a result of ScanMember to the result of -> or ->>.
+// PlainMember converts a result of datum.ScanMember to the result of ->> if asText is true, and otherwise of ->. t is the
+// document's type.
 func PlainMember(t OID, raw string, found, asText bool) (Value, error) {
 	switch {
 	case !found || asText && raw == "null":

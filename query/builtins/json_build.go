@@ -161,7 +161,7 @@ func jsonKey(c *Call, t OID, v Value) (string, error) {
 // jsonAgg is json_agg.
 type jsonAgg struct {
 	buf     []byte
-	counted int // bytes of buf
+	counted int // how many bytes of buf the budget has counted
 }
 
 func (a *jsonAgg) Add(c *Call, v []Value) error {

@@ -122,7 +122,7 @@ func RecordFunc(name string, columns []RecordColumn, checkBytea func(text string
 				if columns != nil && !slices.EqualFunc(columns, r.columns, func(a, b RecordColumn) bool { return a.Type == b.Type }) {
 					return nil, pgerror.Newf(pgerrcode.DatatypeMismatch, "function return row and query-specified return row do not match")
 				}
-				if v[0].Record().Names != nil { // a record does not carry the modifiers of its row type
+				if v[0].Record().Names != nil { // a record has no type modifiers, so take them from the query's columns
 					for i, column := range columns {
 						r.columns[i].Typmod = column.Typmod
 					}

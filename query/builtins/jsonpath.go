@@ -28,8 +28,8 @@ var noVariables = &datum.JSON{Kind: datum.JSONObject}
 
 // pathItems evaluates a path over a document, and passes the resulting items to the function out. v holds the SQL
 // arguments: the document, the path, and optionally the variables and the flag silent. In silent mode, an error in the
-// data only makes ok false. The parameter probing says that only the first item matters. An item may be a closed node:
-// see datum.Outline.
+// data only makes ok false. The parameter probing says that the caller only asks whether there is an item, and keeps none.
+// An item may be an array or object whose elements are not parsed yet: see datum.Outline.
 func pathItems(c *Call, v []Value, silent, probing bool, out emit) (ok bool, err error) {
 	compiled, err := pathOf(c, v[1].Str())
 	if err != nil {

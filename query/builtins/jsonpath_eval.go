@@ -16,7 +16,7 @@ import (
 type pathRun struct {
 	call    *Call
 	budget  memory.Budget  // counts the items that are kept
-	doc     *datum.Outline // a step must open a node before it looks at the node's elements
+	doc     *datum.Outline // parsed lazily: a step must call doc.Open before it looks at a node's elements
 	current *datum.JSON
 	vars    *datum.JSON
 	lax     bool

@@ -8,8 +8,8 @@ import (
 // Memo caches what a function has last compiled from an argument, such as a pattern. Most calls use the same argument
 // for all rows. The zero value is empty.
 //
-// A memo lives as long as its plan, but is not included in the memory that is charged for the plan. A compiled value
-// can be hundreds of times larger than its text. So the value for a long text is kept only until the next garbage
+// A memo lives as long as its plan, but its memory is not charged to the plan. A compiled value can be hundreds of times
+// larger than its text. To bound the uncharged memory, the value for a long text is kept only until the next garbage
 // collection.
 type Memo struct {
 	short *compilation

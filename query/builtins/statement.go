@@ -32,8 +32,8 @@ func (s *Statement) zoneOf(name string) (*time.Location, error) {
 	return memoized(&s.zone, name, "", func(name, _ string) (*time.Location, error) { return datum.LoadZone(name) })
 }
 
-// Tick must be called in every loop that may run long. It checks the context at intervals, often enough that a few
-// slow rows do not delay a cancellation. It may wait for a turn on a processor.
+// Tick must be called in every loop that may run long. It checks the context at intervals, often enough that a few slow
+// rows do not delay a cancellation. It may also pause the statement to let others use the processor: see package turn.
 func (s *Statement) Tick() error {
 	s.Ticks++
 	if s.Ticks&15 != 0 {

@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// addZoned adds an interval to a timestamptz. Months and days are added in the session's local time, and the time part
-// is added as elapsed time. The months are added first, and that intermediate result may fall into an hour that the
-// clocks skip.
+// addZoned adds an interval to a timestamptz. Months and days are added in the session's local time, and the time part is
+// added as elapsed time. The months and the days are separate steps, each converted back from local time, because the
+// result of adding the months may fall into an hour that the clocks skip.
 func addZoned(c *Call, us int64, iv datum.Interval) (int64, error) {
 	if us == datum.Infinity || us == datum.NegInfinity {
 		return us, nil

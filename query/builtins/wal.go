@@ -24,9 +24,9 @@ func currentLSN(c *Call) (Value, error) {
 	return datum.Int(int64(c.lsn.Shown)), nil
 }
 
-// position returns the number that a pg_lsn stands for. If the pg_lsn is this statement's own result of
-// pg_current_wal_lsn(), it cannot be outdated, so position returns the exact end position instead. A slot that has
-// caught up thus has a lag of 0, and a slot can be read up to the present.
+// position returns the number that a pg_lsn stands for. pg_current_wal_lsn() shows only an approximate position. If lsn is
+// this statement's own result of that function, it cannot be outdated, so position returns the exact end position instead.
+// That gives a slot that has caught up a lag of 0, and lets a slot be read up to the present.
 func (s *Statement) position(lsn Value) uint64 {
 	if s.lsn != nil && s.lsn.Shown == uint64(lsn.Int()) {
 		return s.lsn.End

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// maxArrayElems bounds what one literal or one function may build.
+// maxArrayElems bounds the number of elements that an array in binary form may declare.
 const maxArrayElems = 1 << 27
 
 // VectorValue makes an int2vector or oidvector, whose first element has index 0.
@@ -123,7 +123,7 @@ type arrayParser struct {
 	typmod int32
 	text   string
 	rest   string
-	lens   []int32 // the length of each dimension; -1 until its first closing brace
+	lens   []int32 // the length of each dimension; -1 until the dimension's first closing brace
 	elems  []Value
 	size   meter
 }

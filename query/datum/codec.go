@@ -123,7 +123,8 @@ func (c *Codec) Append(buf []byte, typ OID, format int16, v Value) ([]byte, erro
 	return c.Client.EncodeFrom(c.AppendText(buf, typ, v), len(buf))
 }
 
-// appendNested is Append for a value whose text may be too long: see quoting.
+// appendNested is Append for a row or an array. It recovers from the panic with which quoting.text refuses a text that is
+// too long.
 func (c *Codec) appendNested(buf []byte, typ OID, v Value) (_ []byte, err error) {
 	defer pgerror.Recover(&err)
 	return c.Client.EncodeFrom(c.AppendText(buf, typ, v), len(buf))

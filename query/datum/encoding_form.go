@@ -1,11 +1,11 @@
 package datum
 
-// form describes the valid non-ASCII characters of an encoding. Each string describes one kind of character, with two
-// bytes for each of its bytes: the lowest and the highest valid value.
+// form describes the valid non-ASCII characters of an encoding. Each string describes one kind of character, as a sequence
+// of byte pairs. The i-th pair is the lowest and the highest valid value of the character's i-th byte.
 type form []string
 
-// never is an empty range of bytes. It describes characters that are always invalid, but whose length an error message
-// needs.
+// never is an empty range, which no byte matches. A kind of character that contains it is always invalid, and is listed
+// only so that an error message shows the right number of bytes.
 const never = "\xff\x00"
 
 var (

@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/query/pgdata"
 )
 
-// GB18030 covers all of Unicode. A character without a code of 2 bytes has a code of 4 bytes. These codes are numbered
-// like digits: the first and third byte run from 0x81 to 0xfe, and the others from 0x30 to 0x39.
+// GB18030 covers all of Unicode. A character without a code of 2 bytes has a code of 4 bytes. The 4-byte codes are
+// numbered consecutively, with the bytes as digits: the first and third run from 0x81 to 0xfe, and the others from 0x30 to
+// 0x39.
 const gb18030 = "GB18030"
 
 // beyond is the number of the 4-byte code for U+10000.

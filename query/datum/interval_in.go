@@ -49,7 +49,7 @@ type intervalParser struct {
 	fields      IntervalFields
 	leadingSign bool
 	seen        map[string]bool // the units that have occurred
-	beyond      bool            // a part of a clock or of years and months is out of range
+	beyond      bool            // a field of hh:mm:ss or of years-months is out of range
 	// The exact sums so far. The fraction of a unit is carried into the next smaller field as it is added.
 	months, days, micros big.Int
 }

@@ -48,7 +48,7 @@ func (j *JSON) clone() *JSON {
 
 func (j *JSON) without(n *int) bool {
 	*n -= 1 + len(j.Text)/64 + len(j.Keys)
-	if j.Kind == JSONNumber { // a number that overflows a numeric counts as more than maxJSONDepth values
+	if j.Kind == JSONNumber { // a number that overflows a numeric uses up all of mayExceedLimits' allowance
 		*n -= int(extraDigits(j.Number) / 16)
 	}
 	return *n < 0 || slices.ContainsFunc(j.Elems, func(e *JSON) bool { return e.without(n) })

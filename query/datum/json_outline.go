@@ -10,8 +10,9 @@ import (
 // starts out closed: it has its Kind, and its text in Raw, but no elements. Open adds the elements.
 type Outline struct {
 	Root *JSON
-	// The field left is how many more bytes Open may scan. After that, Open builds a whole subtree at once. Opening
-	// each level scans that level's text again, which would be slow for a deep document without this limit.
+	// The field left is how many more bytes Open may scan. Opening a node scans the text of its whole subtree, so opening
+	// a deep document level by level would take quadratic time. Once left is used up, Open builds the whole subtree at
+	// once.
 	left int
 
 	nodes   reused[JSON]

@@ -35,8 +35,8 @@ func KindOfJSON(s string) (kind JSONKind, valid bool) {
 // ScanMember finds a member of a JSON object without building a tree, and validates the whole text as it goes. If a
 // key occurs twice, the last one counts.
 //
-// plain is false if the text is invalid, or needs the stricter checks of jsonb because it has Unicode escapes or
-// numbers that may overflow. The other results then have no meaning.
+// plain is false if the text is invalid, or needs the full parser because it has an escape, or a number that may overflow
+// a numeric. The other results then have no meaning.
 func ScanMember(s, key string) (raw string, found, plain bool) {
 	scan := jsonScan{text: s, key: key, sought: true}
 	plain = scan.document() && !scan.special
@@ -47,7 +47,7 @@ func ScanMember(s, key string) (raw string, found, plain bool) {
 // says that it is not valid.
 type jsonScan struct {
 	text    string
-	special bool // the text needs the stricter checks of jsonb
+	special bool // the text has an escape or an unusual number, and needs the full parser
 	// sought is true while the members of the outermost object are compared with key.
 	sought bool
 	key    string

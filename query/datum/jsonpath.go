@@ -120,8 +120,8 @@ func (p *pathParser) read(path *Path) (err error) {
 	return nil
 }
 
-// pathParser is a recursive descent parser. Its levels of precedence, from lowest to highest, are: or, and, not,
-// comparison, sum, product, unary, steps.
+// pathParser is a recursive descent parser. Its levels of precedence, from lowest to highest, are the methods or, and,
+// comparison, sum, product, unary, steps and head.
 type pathParser struct {
 	tokens    []pathToken
 	depth     int
@@ -306,7 +306,7 @@ func signed(op string, arg *PathNode) *PathNode {
 	return arg
 }
 
-// negation parses the operator !, which must precede a predicate in parentheses, or the keyword exists.
+// negation parses the operand of !. That operand must be a predicate in parentheses, or begin with the keyword exists.
 func (p *pathParser) negation() (*PathNode, error) {
 	if t := p.peek(); !(t.kind == pathMark && t.text == "(") && !(t.kind == pathWord && strings.EqualFold(t.text, "exists")) {
 		return nil, p.unexpected()
@@ -332,8 +332,9 @@ func (p *pathParser) parenthesized() (*PathNode, error) {
 	return n, p.expect(")")
 }
 
-// head reads the part of a path that accessors may follow: a primary, or a predicate that does not end in an operand.
-// PostgreSQL requires parentheses around such a predicate, but does not print them.
+// head reads the part of a path that accessors may follow: a primary, or one of the predicates !(…), exists (…) and (…) is
+// unknown. PostgreSQL requires parentheses around such a predicate before an accessor, but omits them when it prints the
+// path. So head accepts the predicate without them.
 func (p *pathParser) head() (*PathNode, error) {
 	if p.mark("!") {
 		return p.negation()

@@ -238,15 +238,15 @@ func infinitePower(a, b *apd.Decimal) *apd.Decimal {
 	return inf
 }
 
-// intPower raises a to an integer power by multiplication. It truncates the product to the digits that the result
-// shows, plus guard digits.
+// intPower raises a to an integer power by repeated squaring. It rounds each product to the digits that the result shows,
+// plus guard digits.
 func intPower(a *apd.Decimal, n, scale int) (*apd.Decimal, error) {
 	switch {
 	case n == 0:
 		return RoundNumeric(apd.New(1, 0), scale), nil
 	case n == 1:
 		return RoundNumeric(a, scale), nil
-	case n == -1: // PowerNumeric has refused a zero
+	case n == -1: // a is not zero: PowerNumeric has refused that
 		return quotient(apd.New(1, 0), a, scale, true), nil
 	case n == 2:
 		return RoundNumeric(MulNumeric(a, a), scale), nil

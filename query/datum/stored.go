@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// The rows of streams store values in PostgreSQL's binary form, with texts in UTF-8. Unlike the input of a client, a
-// stored value was checked before, so reading it checks only its size.
+// The rows of streams store values in PostgreSQL's binary form, with texts in UTF-8. A value is checked when it is stored,
+// so reading it checks only its size.
 
 // Storable reports whether a column of a stream can have a type.
 func Storable(t OID) bool {
@@ -70,8 +70,8 @@ func checkStorable(t OID, v Value) (err error) {
 	return err
 }
 
-// StoredOutOfRange reports whether data, which is not valid input, is one of the out-of-range values that an earlier
-// release could store. A StoredReader either reads such values or refuses them safely.
+// StoredOutOfRange reports whether data is one of the out-of-range values that an earlier release could store. The caller
+// has already found that data is not valid input. A StoredReader either reads such values or refuses them safely.
 func StoredOutOfRange(t OID, data []byte) bool {
 	if ElemType(t) != 0 && len(data) >= 4 && binary.BigEndian.Uint32(data) > maxDimensions {
 		return true

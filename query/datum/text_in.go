@@ -334,7 +334,8 @@ func IsReg(typ OID) bool {
 	return false
 }
 
-// isOperator reports whether typ is regoper or regoperator. For these types, "-" is a real name.
+// isOperator reports whether typ is regoper or regoperator. For these types "-" names an operator, whereas for the other
+// reg* types it means OID 0.
 func isOperator(typ OID) bool { return typ == RegoperOID || typ == RegoperatorOID }
 
 func (c *Codec) parseReg(typ OID, s string) (Value, error) {

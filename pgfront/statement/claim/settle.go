@@ -55,8 +55,8 @@ func PlanSettle(s *session.Session, stmt *SettleStreamStmt, types []query.OID, r
 	return plan, err
 }
 
-// settleWriter fences the sessions that append under the given writer name. If this session uses that name itself, it
-// may go on appending under the name.
+// settleWriter fences the sessions that append under the given writer name. The calling session is exempt: it may go on
+// appending under that name.
 func settleWriter(ctx context.Context, s *session.Session, stmt *SettleStreamStmt, name string) error {
 	if name == "" {
 		return pgerror.Newf(pgerrcode.InvalidParameterValue, "the name of a writer cannot be null or empty").

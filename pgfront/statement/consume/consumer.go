@@ -22,8 +22,8 @@ import (
 // This file has the statements about consumers that contain expressions. The other statements about consumers are in
 // package admin.
 
-// PlanAck plans ACK CONSUMER. Before the plan runs, the rule notInBlock has appended any rows that the transaction
-// had buffered.
+// PlanAck plans ACK CONSUMER. Package pgfront gives the statement the rule notInBlock, so any rows that the transaction
+// has buffered are appended before the plan runs.
 func PlanAck(s *session.Session, stmt *sql.AckConsumer, types []query.OID, r *session.Resolver) (statement.Plan, error) {
 	return planWithEntry(s, stmt, &stmt.To, types, r, 0, func(ctx context.Context, n replication.EntryID) error {
 		d, err := claim.Find(ctx, s, stmt, sql.Name{Name: stmt.Consumer})

@@ -60,7 +60,7 @@ func (c *columnsIn) row(ctx context.Context, fields [][]byte) error {
 	return nil
 }
 
-// flush draws counter numbers for the waiting rows, and adds those rows to the group.
+// flush draws the numbers of the table's serial column for the waiting rows, and adds those rows to the group.
 func (c *columnsIn) flush(ctx context.Context) error {
 	lines := c.lines
 	c.lines = nil

@@ -29,8 +29,9 @@ type copyOutcome struct {
 	failed  error // the error of the earliest group that failed
 }
 
-// appendAll appends all groups of the spool. It first checks that there is room for all rows, and appends nothing
-// otherwise. Once started, it ignores a cancellation or a disconnect, because stopping would leave a partial COPY.
+// appendAll appends all groups of the spool, which is the temporary file with the COPY's rows. It appends nothing unless
+// there is room for all rows. Once started, it ignores a cancellation or a disconnect, because stopping would leave a
+// partial COPY.
 func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcome {
 	s := c.plan.session
 	if err := cmp.Or(checkRoom(ctx, s, c.bulk.Desc(), spool), ctx.Err()); err != nil {
@@ -44,7 +45,7 @@ func (c *copyGroups) appendAll(ctx context.Context, spool *copySpool) copyOutcom
 		s.Node().Turns().NoteLogUse(time.Now())
 		s.Life().Turns().Pause() // the group may have to wait for those in flight
 		if c.plan.mayConflict(c.bulk.Desc()) {
-			c.running.Wait() // without this wait, a refused group would leave a hole
+			c.running.Wait() // a conflict does not stop later groups, so one sent now could land after a refused one
 		}
 		if c.hasFailed() {
 			break

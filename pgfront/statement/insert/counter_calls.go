@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// An INSERT draws the numbers of many rows at once, after it has computed their values. PostgreSQL draws them one at
-// a time. Calls of currval(), lastval(), nextval() and setval() within the statement can observe the order of the
-// draws. PostgreSQL's order is:
+// A counter is the sequence of a table's serial column. An INSERT draws the counter's numbers for many rows at once, after
+// it has computed their values. PostgreSQL draws them one at a time. Calls of currval(), lastval(), nextval() and setval()
+// within the statement can observe the order of the draws. PostgreSQL's order is:
 //
 //	one row of VALUES       all columns are computed in the table's order, the counter among them
 //	several rows            each row in the statement's order, and then the counter if the statement omits it
@@ -32,7 +32,7 @@ var (
 				WithHint("Return the counter's column.")
 )
 
-// addValuesInOrder is addValues for values that call a function of a counter.
+// addValuesInOrder is like addValues, for values that call currval(), lastval(), nextval() or setval().
 func (in *insertion) addValuesInOrder(ctx context.Context, args []query.Value) error {
 	p, g := in.plan, in.plan.given
 	var numbers []int64

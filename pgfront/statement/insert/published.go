@@ -8,12 +8,12 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// checkPublishedVersion returns an error if the column "version" means something else in the table than the INSERT's
-// client believes: see session/table_view.go.
+// checkPublishedVersion returns an error if the client of an INSERT is wrong about what the table's column "version" is: a
+// declared column, or the version of a key. See session/table_view.go.
 //
-// A publisher remembers a table's definition across sessions, so only the statement itself reveals that belief. The
-// publisher sets shared_stream_id, and asks for the entry's ids with RETURNING. That list includes version if and
-// only if the publisher believes that the table has a key.
+// A publisher remembers a table's definition across sessions, so only the statement can show which meaning the publisher
+// assumes. A publisher sets shared_stream_id, and asks for the entry's ids with RETURNING. The RETURNING list includes
+// version if and only if the publisher assumes that the table has a key.
 func checkPublishedVersion(s *session.Session, desc state.Desc, stmt sql.Statement) error {
 	insert, ok := stmt.(*sql.Insert)
 	if !ok || insert.Returning == nil || !session.VersionMayChange(s, desc.Schema) || s.Settings().Get("shared_stream_id") == "" {

@@ -105,8 +105,8 @@ func inserted(rows int) *session.Result {
 	return &session.Result{Tag: session.CountedTag(session.InsertTag, int64(rows))}
 }
 
-// result returns the statement's result. Outside a transaction block, the result is held in a reply until the append
-// has succeeded.
+// result returns the statement's result. Outside a transaction block, the session's output holds the result back until the
+// append has succeeded.
 func (in *insertion) result(ctx context.Context, args []query.Value) (*session.Result, error) {
 	p, s := in.plan, in.plan.session
 	payloads := in.group.RowsFrom(in.start)
@@ -132,7 +132,8 @@ func (p *Plan) RowOf(e session.EntryRow, data []byte) ([]query.Value, error) {
 	return e.With(data, p.decoder, reading.DataColumn+len(p.given.layout.Columns()))
 }
 
-// evaluator is a method that evaluates the targets of RETURNING, either all of them or only the early ones.
+// evaluator evaluates the targets of RETURNING: either all of them, or only those that cannot wait until after the append,
+// because they need a subquery or the session's state.
 type evaluator func(ctx context.Context, args, row []query.Value) ([]query.Value, error)
 
 // evalReturning evaluates RETURNING while the INSERT runs. e holds the system columns of the first row.

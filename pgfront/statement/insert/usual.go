@@ -6,9 +6,9 @@ import (
 	"github.com/walle-log/walle/query"
 )
 
-// The most common append is a prepared INSERT that runs repeatedly under one claim. If a session has such a statement
-// for each of hundreds of streams, the main cost is cache misses. This file is a fast path that touches little
-// memory.
+// The most common append is a prepared INSERT that runs repeatedly under one claim. If a session has such a statement for
+// each of hundreds of streams, the main cost is misses in the processor's cache. This file is a fast path that touches
+// little memory.
 
 // keptClaim is the claim that a plan has last appended with.
 type keptClaim struct {

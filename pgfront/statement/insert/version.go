@@ -14,9 +14,9 @@ import (
 
 // givenVersions describes the versions that an INSERT requires for its rows.
 //
-// ORMs send null for a field that the program has not set, so a null that the client has sent means DEFAULT. But a
-// null that SQL has computed is a mistake. For example, max(version) + 1 is null for a new key, so two competing
-// writers would both append without a version check.
+// ORMs send null for a field that the program has not set, so a null that the client has sent means DEFAULT. But a null
+// that SQL has computed is refused as a mistake. For example, max(version) + 1 is null for a new key. If that null meant
+// DEFAULT, two competing writers would both append without a version check.
 type givenVersions struct {
 	index int // the version's index among the values of a row; -1 if the statement gives no version
 	// computed says for each row of VALUES whether SQL computes its version. For a query, one element stands for all rows.

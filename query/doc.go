@@ -14,10 +14,10 @@
 // Where to start: api.go (how a session calls it), expr.go (expressions), plan.go (plan nodes).
 // simplify.go rewrites a finished plan, and where.go decides which entries a scan reads.
 // order.go takes ORDER BY down to the scans.
-// effects.go keeps a plan from consuming a slot's entries in vain.
+// effects.go keeps a plan from consuming a replication slot's entries when the result does not need them.
 // work.go bounds what planning may cost, and lets it be stopped.
 // Iterators return one row at a time; batch.go has the shortcut for simple scans.
-// What needs neither expressions nor plans has packages of its own, which know only those before them:
+// Code that needs neither expressions nor plans is in subpackages. Each may import those listed above it:
 //
 //	pgdata     PostgreSQL's catalog of types, functions, operators and casts
 //	datum      values: their forms, their order, their arithmetic
@@ -35,7 +35,7 @@
 //
 // A step is a node of a plan. A run is one execution of a plan. A frame holds the current row of one query level, and
 // points to the frames of the enclosing queries. An expression is fixed if it has the same value for all rows of a
-// scan. A slot is a placeholder for a column or a value that is filled in later. It has nothing to do with a
+// scan. A slot is a placeholder for a column or a value that is filled in later. Such a slot has nothing to do with a
 // replication slot.
 //
 // A tail is a scan that follows a stream: at the end of the log, it waits for new entries. A page is one batch of

@@ -70,7 +70,7 @@ const (
 	rightGate
 )
 
-// openGated is open for a join with a gate.
+// openGated opens a join that has a gate. It opens the other side only if the gate side has a row.
 func (n *joinNode) openGated(r *run, outer *frame) (Rows, error) {
 	gate, other := n.left, n.right
 	if n.gate == rightGate {

@@ -80,8 +80,8 @@ func (c *column) with([]expr) expr             { return c }
 func (c *column) String() string               { return "$row" + strconv.Itoa(c.index) }
 
 // outerColumn is a column of the row of an enclosing query. The field level says how many frames further out that
-// query is. For an aggregate of that query, slot points to the column's index, which is known only after that query's
-// plan is built.
+// query is. If the column is the result of an aggregate, its index is known only after the enclosing query's plan is
+// built. The field slot then points to the index.
 type outerColumn struct {
 	leaf
 	level  int
@@ -118,8 +118,8 @@ type paramRef struct {
 	params *params
 	number int // from 1
 	// open says that this use has no type of its own yet, and must not simply take the type of the other uses. With
-	// strictTyping, the use was analyzed before the parameter had a type. With lenientTyping, the parameter's type was
-	// inferred.
+	// strictTyping, a use is open if it was analyzed before the parameter had a type. With lenientTyping, every use of
+	// a parameter without a declared type starts out open. See params.go.
 	open bool
 }
 
@@ -161,7 +161,8 @@ func typmodOf(e expr) int32 {
 	return -1
 }
 
-// walk calls visit for e and everything below it, until visit returns false.
+// walk calls visit for e and its subexpressions, from the top down. If visit returns false, walk skips the operands of
+// that subexpression, and continues with its siblings.
 func walk(e expr, visit func(expr) bool) {
 	if e == nil || !visit(e) {
 		return

@@ -2,9 +2,9 @@ package query
 
 import "github.com/walle-log/walle/query/datum"
 
-// quantified is "left op ANY (array)" or "left op ALL (array)". The expression in the field compare reads the current
-// element from slot. For a membership test such as = ANY, the left operand is looked up in an index of the elements
-// instead.
+// quantified is "left op ANY (array)" or "left op ALL (array)". The field compare is the operator, with slot as a
+// placeholder for its right operand. eval applies the operator to one element after the other. For = ANY and <> ALL, it
+// may instead look up the left operand in an index of the elements.
 type quantified struct {
 	boolean
 	left    expr

@@ -94,7 +94,8 @@ func (s *slot) eval(*frame) (Value, error) { return s.value, nil }
 func (s *slot) String() string             { return "$elem" }
 func (s *slot) with([]expr) expr           { return s }
 
-// arrayCast converts each element of an array by elem, an expression over slot.
+// arrayCast converts an array element by element. It puts each element into slot, and then evaluates the expression
+// elem, which reads slot.
 type arrayCast struct {
 	arg  expr
 	slot *slot

@@ -30,7 +30,8 @@ func (c *callExpr) isNow() bool { return c.name == "now" || c.name == "transacti
 // computes the parts that do not depend on the row only once.
 func ownCopy(e expr, r *run) expr { return copyExpr(e, r, false) }
 
-// copyExpr implements ownCopy. inFixed says that e is within a part that is computed only once.
+// copyExpr implements ownCopy. inFixed says that an expression around e is already wrapped in remembered, so e needs no
+// cache of its own.
 func copyExpr(e expr, r *run, inFixed bool) expr {
 	switch {
 	case isConstantOrParam(e):

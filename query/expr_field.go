@@ -115,7 +115,8 @@ func agreedValue(fields []expr, name string, at int32) (expr, error) {
 	return newCall("agreed", builtins.FnN(first), false, false, fields, t)
 }
 
-// selectableFields is recordShape with the names by which the query selects the fields.
+// selectableFields is like recordShape, but for the row of a relation it returns the query's aliases in place of the
+// original column names.
 func selectableFields(record expr) []outColumn {
 	shape := recordShape(record)
 	if row, ok := record.(*rowExpr); ok {

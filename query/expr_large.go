@@ -54,7 +54,7 @@ func copySize(args ...Value) (bytes int64) {
 }
 
 // detach reserves bytes, and runs build through Limit.RunDetached, so that a cancelled statement need not wait for it.
-// A run without a context, which folds small constants, calls build directly.
+// A run without a context calls build directly. The planner uses such a run to fold small constants.
 func (r *run) detach(bytes int64, build func() (Value, error)) (Value, error) {
 	compute := func() (Value, error) { return r.Codec.Build(bytes, build) }
 	if r.Ctx == nil {

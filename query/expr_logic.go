@@ -57,8 +57,9 @@ func (j *junction) eval(f *frame) (Value, error) {
 	return datum.Bool(!j.or), nil
 }
 
-// isDecidedBy reports whether e is a constant that decides the junction. PostgreSQL detects that while planning, and
-// then does not evaluate the other operands.
+// isDecidedBy reports whether e has the same value for all rows, and that value decides the junction. PostgreSQL
+// detects such an operand while planning, and then does not evaluate the others. So eval ignores the error of an
+// earlier operand.
 func (j *junction) isDecidedBy(e expr, f *frame) bool {
 	v, ok := fixedValue(e, f)
 	return ok && !v.IsNull() && v.Bool() == j.or

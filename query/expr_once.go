@@ -4,8 +4,8 @@ import "strconv"
 
 // Some forms compare one operand several times: CASE x WHEN …, NULLIF, IN and the comparison of rows. Normally each
 // comparison gets its own copy of the operand, so that the planner sees plain conditions. Two kinds of operand are
-// shared instead. A volatile operand must have one value for all comparisons. And the copies of a large operand would
-// multiply with each nested form.
+// shared instead. A volatile operand is shared because it must have one value for all comparisons. A large operand is
+// shared because its copies would multiply with each nested form.
 
 // maxCopied is the number of nodes at which an operand starts to count as large.
 const maxCopied = 500
@@ -15,7 +15,9 @@ func isLargeOperand(e expr) bool { return countNodes(e, maxCopied) == maxCopied 
 // draws lists the shared operands of one form, such as a CASE or an IN.
 type draws []*draw
 
-// share returns an operand that may be copied within the form. A row stays a row, since it is compared field by field.
+// share returns an expression that the form may copy in place of the operand. That is a new draw if the operand is
+// volatile or large, and otherwise the operand itself. A row is compared field by field, so share keeps the row and
+// treats each field as an operand.
 func (d *draws) share(operand expr) expr {
 	return rewrite(operand, func(e expr) expr {
 		if _, isRow := e.(*rowExpr); isRow {
@@ -62,7 +64,8 @@ func (d *draw) eval(f *frame) (_ Value, err error) {
 
 func isDraw(e expr) bool { _, is := e.(*draw); return is }
 
-// drawingForm is a form with its shared operands.
+// drawingForm wraps a form, such as a CASE, whose comparisons share operands. It resets the draws before each
+// evaluation, so that each row gets its own values.
 type drawingForm struct {
 	expr
 	draws    draws

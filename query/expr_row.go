@@ -15,12 +15,12 @@ type rowExpr struct {
 	args  []expr
 	names []string // nil for ROW(…): f1, f2 …
 	// The field aliases holds the query's names for the columns of a relation. (row).name and (row).* use these
-	// aliases, whereas the record value carries the original names from the field names.
+	// aliases, whereas the record value carries the columns' original names, which are in r.names.
 	aliases []string
 	// padded is set for the row of a relation on the nullable side of an outer join. Where the join found no match,
 	// the whole row is null.
 	padded  bool
-	witness expr // or nil: see addWitness
+	witness expr // a column that is null only where the join found no match (see addWitness); or nil
 }
 
 func (r *rowExpr) typ() OID { return datum.RecordOID }

@@ -85,9 +85,9 @@ func (s subplan) once(f *frame, compute func() (Value, error)) (Value, error) {
 
 // runsForRow reports whether the subquery has to run for the frame's row. If not, one result is shared within the run.
 //
-// A volatile subquery may read only rows of queries further out than its direct parent. As in PostgreSQL, it then has
-// one result for all rows of the parent. That result is discarded when the parent is opened again, which creates a new
-// frame.
+// Suppose that a volatile subquery refers to queries further out, but not to the row of its direct parent. As in
+// PostgreSQL, it then has one result for all rows of the parent. That result is discarded when the parent is opened
+// again, which creates a new frame.
 func (s subplan) runsForRow(f *frame) bool {
 	if !s.q.correlated || !s.q.volatile || len(s.q.outerReads) > 0 {
 		return s.q.correlated

@@ -71,15 +71,15 @@ func (x *quantifiedQuery) hashed(f *frame) (*hashedRows, error) {
 	if plan != nil {
 		err = x.hash(h, plan, replaces, f)
 	}
-	// The rows are incomplete, so store the error for later callers: this caller may be a hint, which ignores errors.
-	// See share.
+	// After an error, the table is incomplete. This caller may be a hint, which ignores errors, so store the error in
+	// place of the table. The function share then returns it to later callers.
 	if err != nil {
 		f.run.keep(x.q, err)
 	}
 	return h, err
 }
 
-// hash adds the rows of a plan to h.
+// hash adds the rows of a plan to h. If replaces is true, it empties h first.
 func (x *quantifiedQuery) hash(h *hashedRows, plan planNode, replaces bool, f *frame) error {
 	if replaces {
 		*h = hashedRows{keys: map[string]struct{}{}, empty: true, kept: f.run.NewGrowingBudget("subquery").At(x), fresh: h.fresh}

@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// Resumable reports whether the statement can continue after ErrPaused. That requires each result row to come from one
-// row of one relation, so that no work is half done between rows.
+// Resumable reports whether the statement can continue after ErrPaused. Only scans, calls of walle.read(), UNION ALL
+// and steps that handle one row at a time may then lie between a tail and the result, so that no work is half done
+// between rows.
 func (p *Prepared) Resumable() bool { return resumable(p.root) }
 
 func resumable(p planNode) bool {

@@ -21,7 +21,7 @@ const (
 type groupLayout struct {
 	node   *aggNode
 	aggs   []*aggInput
-	others []int // the columns that a group keeps, and that are not keys
+	others []int // the input columns that a group keeps in addition to its keys
 
 	arena  rowArena
 	spare  slab[group]

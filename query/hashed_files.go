@@ -18,8 +18,9 @@ type hashedFiles struct {
 }
 
 // hashedBits returns how many bits of the hash choose a partition file. Each file buffers one block in memory, and the
-// buffers together take about a quarter of work_mem. They take less if the statement had to spill long before it
-// reached work_mem. The result is constant within a run, since each level of partitioning takes the next bits.
+// buffers together take about a quarter of work_mem. The buffers take less if the session holds far less than work_mem
+// when the statement first spills. The result must stay the same within a run, since each level of partitioning skips
+// the bits that the earlier levels have used.
 func (r *run) hashedBits() int {
 	if r.hashWidth == 0 {
 		kept := r.WorkMem

@@ -98,8 +98,8 @@ func (a *analyzer) implied(conds []expr, equal []equality) []expr {
 }
 
 // impliedByWhere returns the conditions on the join's sides that follow from conditions on its result. An outer join
-// also returns rows for which ON is false, and in those rows a bound on one column says nothing about the columns that
-// ON equates with it.
+// also returns rows for which ON is false, and in those rows the columns that ON equates may differ. So a condition on
+// a side whose unmatched rows are returned implies no further condition on that same side.
 func (a *analyzer) impliedByWhere(n *joinNode, conds []expr) []expr {
 	equal := n.equalities(conds, 0)
 	if n.kind == innerJoin {

@@ -18,8 +18,8 @@ import (
 )
 
 // The expressions of an index are evaluated without a session, on each member, and perhaps years before a query relies
-// on the result. They must therefore either return the value that any session would compute, or fail. An entry for
-// which they fail is read by every lookup.
+// on the result. They must therefore either return the value that any session would compute, or fail. If they fail for
+// an entry, the index has no value for that entry, so every lookup reads it.
 
 // Limits of the expressions of an index.
 const (

@@ -36,8 +36,8 @@ type interleavedRows struct {
 }
 
 // interleaved returns the merged rows of branches. It immediately opens each branch that reads a tail and cannot
-// block. A stream whose name is computed is thus pinned before another branch reads a long history, and before the
-// first FETCH.
+// block. A tail whose stream has a computed name gets its start only when it is opened. Opened later, it could miss the
+// entries that are appended while another branch reads a long history, or before the first FETCH.
 func interleaved(r *run, branches []branch) (Rows, error) {
 	it := &interleavedRows{run: r, branches: branches, ready: make(relation.Poll, 1)}
 	for i := range branches {
@@ -84,8 +84,8 @@ func (it *interleavedRows) Next(ctx context.Context) bool {
 	return false
 }
 
-// contextOf returns a context that makes a branch pause instead of waiting. If this iterator is itself inside a
-// branch, ctx already does that.
+// contextOf returns a context that makes a branch pause instead of waiting. If this iterator is itself inside a branch,
+// ctx is already such a context. A branch that cannot pause gets ctx unchanged.
 func (it *interleavedRows) contextOf(b *branch, ctx context.Context) context.Context {
 	if b.blocks {
 		return ctx

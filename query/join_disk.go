@@ -31,9 +31,9 @@ func (it *joinRows) divide(p joinPair) error {
 	return nil
 }
 
-// offerToSpill lets the node spill the side's rows while the statement is idle. The side must get no more rows.
-// tableBytes is the memory for each row that cannot be spilled. A side without keys is not offered, since each passing
-// row would then read the whole file.
+// offerToSpill lets other goroutines spill the side's rows while the statement is idle (see memory.Budget.Offer). The
+// side must get no more rows. tableBytes is the memory for each row that cannot be spilled. A side without keys is not
+// offered, since each passing row would then read the whole file.
 func (s *joinSide) offerToSpill(r *run, tableBytes int64) {
 	if len(s.keys) > 0 && s.kept.IsCounted() {
 		s.kept.Unspillable = tableBytes * int64(len(s.rows))
@@ -106,8 +106,8 @@ func (s *joinSide) drain(r *run, put func([]Value) error) error {
 	return nil
 }
 
-// joinAgain is the state of a join in pieces. It holds the left side, which is read once for each piece of the right
-// side.
+// joinAgain is the state of a join in pieces, which is a block nested loop join. The right side is loaded one piece at
+// a time, each as large as fits into memory. The left side is in a file, and is read once for each piece.
 type joinAgain struct {
 	file *tempfile.RowFile
 	hit  []bool // which left rows have had a match

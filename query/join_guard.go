@@ -7,10 +7,12 @@ import (
 )
 
 // A program may rely on a join's lookup to keep rows away from an expression that would fail for them, such as a cast.
-// A link with that duty is the guard of its scan.
+// A link (join_link.go) narrows a scan to the rows that match the join's other side. If the rows that the link skips
+// could fail, the link is the guard of its scan.
 //
 // Until its guard has narrowed it, the scan may be read only on trial, which means that the read is undone if it fails
-// (see try). After a successful trial, the guard thins the buffered rows before any join sees them.
+// (see try). After a successful trial, the guard thins the buffered rows before any join sees them: it drops the rows
+// that its lookup would have skipped.
 
 // addGuards chooses the guards of a join. The candidate is the first link that looks up a key or an entry_id, unless
 // the statement names keys for that link's scan. If there is no such link, all links that look up by equalities are
@@ -64,7 +66,8 @@ func (s *joinSide) mayRejectRow() bool {
 	return false
 }
 
-// isAwaited reports whether a guard still has to narrow or thin its scan. l may be nil.
+// isAwaited reports whether the guard l still has to narrow or thin its scan. It returns false if the guard's short
+// side turns out too long to be read ahead. l may be nil.
 func (l *link) isAwaited() bool { return l != nil && !l.isIdle() && !l.short.isLong() }
 
 // mayTry reports whether the side is a scan that can be read on trial, and then rewound without any visible effect.
@@ -78,7 +81,7 @@ func (s *joinSide) mayTry() bool {
 }
 
 // try reads the side ahead on trial. It rewinds the side if the read fails, or if the side is too long for its guard
-// to thin. A later lookup may skip the offending rows.
+// to thin. The error is dropped, since a later lookup may skip the rows that have caused it.
 func (s *joinSide) try(r *run, all []*link) {
 	scan := s.scan(nil)
 	side, unread, guarded := *s, *scan, scan.guard.isAwaited()

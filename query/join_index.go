@@ -208,9 +208,9 @@ func (h *keptHash) find(f *frame, rows []int32) (_ []int32, ok bool) {
 }
 
 // keptRanges finds the kept rows that satisfy several inequalities. It is a binary tree whose leaves are the rows,
-// sorted by the operand of the first inequality. Node n has the children 2n and 2n+1. A search skips a node if even
-// the best value below it fails an inequality. With one bound for a start and one for an end, this is an interval
-// tree.
+// sorted by the operand of the first inequality. Node n has the children 2n and 2n+1. For each inequality, a node
+// stores the operand below it that is most likely to match: the least one for <, and the greatest one for >. A search
+// skips the node if even that operand fails. With one bound for a start and one for an end, this is an interval tree.
 type keptRanges struct {
 	bounds []*keptBound
 	leaves []int32 // the kept row at each leaf

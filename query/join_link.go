@@ -29,7 +29,7 @@ type link struct {
 	tried bool
 }
 
-// joinSource is a side of a join, or of a join below it.
+// joinSource is a side of a join, or a side of a lower join that feeds that side.
 type joinSource struct {
 	*joinSide
 	places map[int]int // maps a column of the joined row to its position in this side's rows
@@ -106,8 +106,8 @@ func (l *link) known(conds []expr) []expr {
 
 func (s joinSource) has(column int) bool { _, ok := s.places[column]; return ok }
 
-// overScan rewrites a term so that it reads the rows of the link's scan, and drops the parts that the scan cannot
-// answer. If the link has no scan yet, it takes the first scan that can answer a part.
+// overScan rewrites a term so that it reads the rows of the link's scan. It drops the comparisons that cannot narrow
+// that scan. If the link has no scan yet, overScan gives it the first scan that one of the comparisons can narrow.
 func (l *link) overScan(t term, stops func(expr) bool) term {
 	for i, part := range t.parts {
 		t.parts[i] = l.overScan(part, stops)

@@ -9,7 +9,8 @@ import (
 )
 
 // joinChain is a sequence of inner joins, each of which adds one relation. The joins run in the written order, unless
-// the next relation has no equality with the earlier ones. In that case, a relation that has one is joined first.
+// the next relation has no equality with the earlier ones. In that case, a later relation that has such an equality is
+// joined first.
 //
 // A program may rely on an earlier join to keep rows away from a cast that would fail for them. So if any condition
 // can fail, the conditions keep their order, and each condition joins only the relations that it needs:

@@ -9,8 +9,9 @@ import (
 )
 
 // seek narrows the scans below a join that is about to begin. Among the links of this join and of the joins below it,
-// it takes the one whose short side is cheapest to read. It reads that side, and narrows the link's scan. That makes
-// another side cheaper, and seek repeats.
+// it takes the one whose short side is cheapest to read. It reads that side, and narrows the link's scan. The side with
+// the narrowed scan is now cheaper to read, and may be the short side of another link. So seek repeats until no link is
+// left.
 //
 // A scan that has begun cannot be narrowed, so a choice may turn out to be wrong. But any other choice would have read
 // a side that costs at least as much. So neither the written order of the joins, nor an index that finds too many
@@ -99,8 +100,8 @@ func (it *joinRows) connect() {
 	it.addGuards()
 }
 
-// These costs rank a side after all sides that have a real estimate, since reading one of those sides first may narrow
-// this side.
+// These costs exceed any real estimate. A side with such a cost is read last, since reading another side first may
+// narrow it.
 const (
 	costGuarded = 1e30 // the side may fail unless it is narrowed first
 	costRewound = 1e60 // a trial read of the side has been undone
@@ -127,8 +128,8 @@ func (s *joinSide) isLong() bool {
 	return scan != nil && scan.dense && scan.candidates()*float64(joinRowSize+int64(s.width)*datum.Null.Size()) > joinAhead
 }
 
-// cost estimates how many small entries a side reads in scans that can still be narrowed. Other scans do not count,
-// since they are read anyway.
+// cost estimates how many small entries a side reads in scans that can still be narrowed. A scan that can no longer be
+// narrowed does not count, since its cost is the same in any order.
 func (s *joinSide) cost(onTrial bool) (entries float64) {
 	switch scan, join := s.scan(nil), s.join(); {
 	case s.rewound && scan != nil && scan.mayNarrow():

@@ -62,7 +62,8 @@ func (it *joinRows) fillSieves(kept, passing *joinSide) {
 	passing.sieves, passing.filled = nil, append(passing.filled, passing.sieves...)
 }
 
-// isSievedOut reports whether a sieve would have dropped the frame's row, had the row not been read ahead.
+// isSievedOut reports whether one of the side's filled sieves rejects the frame's row. The scan may have let the row
+// through, if it read the row before the sieve was filled.
 func (s *joinSide) isSievedOut(f *frame) bool {
 	return slices.ContainsFunc(s.filled, func(by *sieve) bool { v, err := s.keys[by.key].eval(f); return err == nil && !by.admits(v) })
 }

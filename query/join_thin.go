@@ -60,7 +60,8 @@ func (l *link) isReadyToThin(s *joinSide) bool {
 	return l.scan == nil && l.target.joinSide == s && l.short.rest == nil && !l.short.begun
 }
 
-// makesRoom thins a long side, and reports whether it can be read further.
+// makesRoom thins the buffered rows of s by each link that is ready. It reports whether that has freed memory, so that
+// s can be read further ahead.
 func (s *joinSide) makesRoom(all []*link) bool {
 	before := s.size
 	for _, l := range all {

@@ -7,10 +7,10 @@ import (
 	"github.com/walle-log/walle/query/builtins"
 )
 
-// A plan outlives its executions, but the memory that is charged for a cached plan does not include their values. Some
-// expressions hold values during an evaluation, or from row to row, and these can be large: a parameter of many
-// megabytes, or a text that points into a page of entries. Such an expression must either clear its values before it
-// returns, or register as a leftover, which the run clears when it closes.
+// A cached plan outlives its executions, and the session is charged only for the plan itself. So a plan must not keep
+// the values of an execution alive. But some expressions hold values during an evaluation, or from row to row, and the
+// values can be large: a parameter of many megabytes, or a text that points into a page of entries. Such an expression
+// must either clear its values before it returns, or register as a leftover, which the run clears when it closes.
 
 // leftover is a part of a plan that refers to a run, or to the run's values. Closing the run calls forget, which drops
 // those references.
@@ -30,8 +30,9 @@ func (r *run) forgetLeftovers() {
 	r.leftovers = nil
 }
 
-// manyLeftovers is how many leftovers a run refers to directly. It refers to further ones by weak pointers, since they
-// may be copies that were made for a single row or scan, and a tail makes such copies without end.
+// manyLeftovers is how many leftovers a run refers to directly. The run refers to further leftovers by weak pointers.
+// They may be copies of an expression that were made for a single row or scan, and a tail makes such copies without
+// end.
 const manyLeftovers = 256
 
 func addLeftover[T any, P leftoverOf[T]](r *run, part P) {

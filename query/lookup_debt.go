@@ -10,8 +10,8 @@ import (
 // The step switches once the lookups have cost as much as the full read would. It thus takes at most twice as long as
 // the better of the two strategies.
 type lookupDebt struct {
-	spent int64 // the cost of the lookups so far, in small entries read
-	limit int64 // 0 until the entries have been counted
+	spent int64 // the cost of the lookups so far, in the unit of entryCost
+	limit int64 // the cost of the full read; 0 until the entries have been counted
 	count int64 // the number of the relation's entries
 }
 
@@ -31,7 +31,8 @@ func (d *lookupDebt) expectedRows(all *scanNode, r *run) int {
 func (d *lookupDebt) isDue(rel relation.Relation, r *run) bool {
 	if d.limit == 0 && d.spent >= leastDebt {
 		d.limit = math.MaxInt64
-		// Count the relation and not its view: at SERIALIZABLE, a count of the view is recorded as a read.
+		// Count the relation itself, and not the snapshot's view of it. At SERIALIZABLE, a count of the view is
+		// recorded as a read.
 		if stats, counts := implements[relation.RangeStats](rel); counts {
 			if kept, err := stats.CountRange(r.Ctx, relation.FullSpan()); err == nil {
 				d.count, d.limit = kept.Count, 1+kept.Count*int64(entryCost(r.view(rel), r))

@@ -11,7 +11,8 @@ import (
 	"github.com/walle-log/walle/query/tempfile"
 )
 
-// lookupTable has the packed rows of a lookup, in memory or in a file.
+// lookupTable holds all rows of a lookupNode by their keys, in memory or in a file. The rows are packed (see
+// rowLayout).
 type lookupTable interface {
 	// rows returns the rows that have the given key, in the order in which they were read.
 	rows(key []byte) Rows
@@ -31,8 +32,8 @@ const encodedRowSize = 40
 // errTableFull says that the rows do not fit into a memoryTable. It never reaches a client.
 var errTableFull = errors.New("the rows of a subquery exceed work_mem")
 
-// readIntoMemory reads all rows into a memoryTable. The parameter rows is the number of rows to preallocate. The
-// table's memory count replaces that of the step's previous table.
+// readIntoMemory reads all rows into a memoryTable. The parameter rows is the number of rows to preallocate. The memory
+// is counted under the plan step in the parameter of, and replaces the count for that step's previous table.
 func (n *lookupNode) readIntoMemory(r *run, outer *frame, of planNode, rows int) (*memoryTable, error) {
 	t, kept, arena := &memoryTable{}, r.NewBudget("subquery").At(of), rowArena{size: maxArena / 4}
 	t.reserve(rows)

@@ -11,7 +11,7 @@ import "slices"
 // An inexact ordering belongs to a sort that stays in the plan, but needs only its first rows. It has a single key. It
 // passes a step if, for any value of the key, the step's output up to that value depends only on its input up to that
 // value. This holds for joins, UNION ALL, groupings by the key, and windows that look only a few rows ahead. The scans
-// then skip the rows beyond the value that the sort needs: see horizon.
+// then skip the rows beyond the horizon, which is the last value of the key that the sort can still need.
 type ordering struct {
 	keys  []sortKey // in terms of the rows of the step that the ordering has reached
 	exact bool
@@ -35,7 +35,8 @@ type orderPath struct {
 	margin      int  // how many later rows of the scan may affect a row, as with lead()
 
 	// combinesRows says that a step computes a value from several rows, as a grouping does. The value may depend on
-	// the direction of the scan. It may also be wrong, or fail, if a moving horizon removes some of those rows.
+	// the direction of the scan. It may also be wrong, or fail, if the horizon tightens during the scan, and so removes
+	// only some of those rows.
 	combinesRows bool
 }
 
@@ -153,8 +154,8 @@ func (o ordering) below(p step) (_ ordering, ok bool) {
 	return o, true
 }
 
-// keyBelow rewrites a sort key in terms of the inputs of a step. ok is false if the key cannot pass the step. The
-// rules are those for a hint on the key.
+// keyBelow rewrites a sort key in terms of the inputs of a step. ok is false if the key cannot pass the step. A key
+// passes a step under the same rules as a hint that reads the key.
 func keyBelow(p step, key sortKey, exact bool) (_ expr, ok bool) {
 	h := hint{cond: slotsAsColumns(key.e)}
 	if _, _, reads := columnRange(h.cond); !reads || contains(h.cond, isOuterColumn) || mayHaveEffects(h.cond) {

@@ -103,8 +103,9 @@ func (b *base) fail(err error) bool {
 	return false
 }
 
-// frameNode adds an empty frame around its input. An item of FROM is analyzed inside a scope for
-// the items to its left, so it expects that frame.
+// frameNode adds an empty frame around its input. An item of FROM is analyzed inside an extra scope, which holds the
+// items to its left. The item's references to enclosing queries count that scope as a level, so it needs a frame even
+// if the item is not lateral.
 type frameNode struct{ input planNode }
 
 func (n *frameNode) open(r *run, outer *frame) (Rows, error) {

@@ -245,7 +245,8 @@ type groupWork struct {
 	budget memory.Budget
 	full   bool
 	groups []*group // the groups of all sets
-	// A cache for groupOf. Its length is a prime, so that all bytes of a key affect the slot.
+	// A cache for groupOf. It is indexed by the key's number modulo its length. The length is a prime, so that all
+	// bytes of a key affect the index.
 	recent [61]numberedGroup
 	keys   []Value
 	buf    []byte
@@ -302,7 +303,7 @@ func (n *aggNode) appendKey(buf []byte, set []int, keys []Value) []byte {
 	return buf
 }
 
-// numberedGroup is a group whose only key has a number: see keyNumber.
+// numberedGroup is an entry of the cache groupWork.recent: a group, and the keyNumber of its only key.
 type numberedGroup struct {
 	key   int64
 	group *group

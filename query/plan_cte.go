@@ -20,8 +20,8 @@ type cte struct {
 	materialized, notMaterialized bool
 	// volatile says that each execution may return different rows, so the query must run only once.
 	volatile bool
-	// steps lists the enclosing recursive queries whose work tables this query reads. Its rows differ in each of their
-	// iterations.
+	// steps lists the enclosing recursive queries whose work tables this query reads. This query's rows differ in each
+	// iteration of those queries.
 	steps []*recursion
 	// recursive is set while a recursive query's references to itself are analyzed.
 	recursive *recursion

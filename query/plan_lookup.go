@@ -156,7 +156,8 @@ func (n *lookupNode) open(r *run, outer *frame) (Rows, error) {
 }
 
 // maybeFind returns the rows of a table that match an enclosing row. ok is false if the table is nil, or if evaluating
-// the key fails. That failure is not reported here, because it is an error only if there is a row to compare with.
+// the key fails. That failure is not reported here, because the statement must fail only if the subquery has a row to
+// compare with the key. The caller falls back to a single lookup, which then raises the error.
 func (n *lookupNode) maybeFind(table lookupTable, r *run, outer *frame) (_ Rows, ok bool) {
 	if table == nil {
 		return nil, false

@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// rangeNode computes count(*), and min and max of entry_id and appended_at, without a scan. It needs a relation that
-// can count its entries, and a scan that has bounds but no filter.
+// rangeNode computes count(*), and min and max of entry_id and appended_at, without reading all rows. It replaces an
+// aggregation over a scan that has no filter other than its bounds. The scan's relation must implement
+// relation.RangeStats.
 type rangeNode struct {
 	scan  *scanNode
 	width int

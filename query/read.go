@@ -121,8 +121,8 @@ type readNode struct {
 	pages relation.Pages
 	args  [len(readParameters)]expr // nil if omitted
 	used  []bool
-	// leads says that the statement reads other streams for each entry that this call returns. Even a single page then
-	// counts as a tail: see tail_rule.go.
+	// leads says that the statement reads other streams for each entry that this call returns. The entries of a page
+	// may be newer than the statement's snapshot, so even a single page then counts as a tail: see tail_rule.go.
 	leads bool
 }
 

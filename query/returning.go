@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/query/pgerror"
 )
 
-// A RETURNING list that waits for its append is completed after later statements have run. At that point it may use
-// only the row and the parameters. Targets that need anything else are "early": they are evaluated at the INSERT, and
-// so cannot show values that the append assigns.
+// A RETURNING list may have to wait for the values that its append assigns, such as entry_id. By the time that the list
+// is evaluated, later statements may have run, so it may use only the row and the parameters. Targets that need
+// anything else are "early": they are evaluated at the INSERT, and so cannot show values that the append assigns.
 
 // isEarly reports whether a target needs a subquery or the session's state. The time zone and now() do not count, since
 // Deferred keeps them.

@@ -27,7 +27,8 @@ func (p *Planner) Stored() *Planner {
 	return stored
 }
 
-// Default plans the default of a column. It runs with the rights of whoever appends, so it must have no effects.
+// Default plans the default of a column. The default is evaluated with the rights of the role that appends, so it must
+// have no side effects.
 func (p *Planner) Default(n *pg_query.Node, column Target) (_ *Exprs, err error) {
 	defer pgerror.Recover(&err)
 	e, err := p.rule(n, &scope{clause: clauseDefault, level: &levelState{}})

@@ -28,8 +28,8 @@ type run struct {
 	env                Env
 	shared             map[any]any    // materialized CTEs and uncorrelated subqueries, by their plan node
 	temp               *tempfile.File // holds what exceeds work_mem; nil until it is needed
-	// spillPanic is a panic that occurred while the node spilled this statement. It fails this statement, and not the
-	// one that needed the memory.
+	// spillPanic is a panic that occurred while another goroutine spilled this statement's rows (see offerToSpill). It
+	// fails this statement, and not the statement that needed the memory.
 	spillPanic   error
 	hashWidth    int               // see hashedBits; 0 before the first call
 	snapshot     relation.Snapshot // if nil, scans read the current state of each relation
@@ -83,8 +83,8 @@ func (r *run) view(rel relation.Relation) relation.Relation {
 }
 
 // share returns the value that the run has stored under key, or calls build and stores its result. Errors are stored
-// too, because a hint ignores the error of its subquery. Otherwise the subquery would run again for each row, and
-// might even succeed for the original condition.
+// too, because a hint ignores the error of its subquery. Without the stored error, the subquery would run again for
+// each row. It might then even succeed when the original condition evaluates it.
 func share[T any](r *run, key any, build func() (T, error)) (none T, _ error) {
 	switch stored := r.shared[key].(type) {
 	case T:
@@ -149,7 +149,7 @@ func (r *run) yieldingBudget(what string, site any) memory.Budget {
 }
 
 // maySpill reports whether a step can safely spill rows that would fit into work_mem. Spilling early must not cause an
-// error.
+// error, so the temporary file needs ample room.
 func (r *run) maySpill() bool {
 	ample := 4 * r.WorkMem // for several steps, and for the runs that a sort merges
 	return !r.follows && r.tempFile().HasRoom(ample)

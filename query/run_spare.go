@@ -28,8 +28,8 @@ func (s *spareRun) keep(r *run) {
 	s.run = r
 }
 
-// isAlone reports whether nothing can refer to the run after it is closed, so that it can be reused. Parallel workers,
-// an abandoned computation, and the node while it spills the statement could all refer to it.
+// isAlone reports whether nothing can refer to the run after it is closed, so that it can be reused. Otherwise,
+// parallel workers, an abandoned computation, or a goroutine that spills the statement may still refer to it.
 func (r *run) isAlone() bool {
 	return r.shared == nil && r.temp == nil && !r.hasDetached && !r.keepsRows && !r.follows
 }

@@ -29,7 +29,8 @@ func lookupsOfStep(p planNode, f *frame) int {
 	correlated := func(c comparison) bool {
 		return c.op == "=" && contains(c.value, isOuterColumn) && set.answering(c) != nil
 	}
-	// Count the relation and not its view: a count of the view is recorded as a read of all rows.
+	// Count the relation itself, and not the snapshot's view of it. At SERIALIZABLE, a count of the view is recorded as
+	// a read of all rows.
 	stats, counts := implements[relation.RangeStats](n.rel)
 	if counts && slices.ContainsFunc(n.terms, func(t scanTerm) bool { return t.limits(correlated) }) {
 		kept, _ := stats.CountRange(f.run.Ctx, relation.FullSpan()) // the scan reports an error

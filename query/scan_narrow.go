@@ -35,7 +35,8 @@ func (it *scanRows) candidates() float64 {
 	return min(float64(*it.estimate), it.unfixed.mostCandidates())
 }
 
-// entryCost returns the cost of reading one entry of a view, measured in small entries.
+// entryCost returns the cost of reading one entry of a relation, which the caller passes as run.view returns it. An
+// entry of less than 256 bytes costs 1.
 func entryCost(view relation.Relation, r *run) int {
 	const smallEntry = 256 // bytes
 	if log, ok := implements[relation.Log](view); ok {

@@ -1,8 +1,8 @@
 package query
 
 // The rows that a transaction has inserted lack some values until it commits, such as the entry_id in a shared stream.
-// A query may list those columns, and gets null, because ORMs select all columns. But a result that depends on such a
-// value would be wrong, so the relation refuses that scan: see relation.ScanSpec.Needed.
+// ORMs select all columns, so a query may list those columns, and gets nulls for them. But a result that is computed
+// from such a null would be wrong, so the relation refuses a scan that needs the value: see relation.ScanSpec.Needed.
 
 // markNeeded tells the scans of a statement which of their columns affect the result. root may be nil. It runs before
 // the plans are simplified, and the copies of a scan share the marks.

@@ -27,7 +27,7 @@ type scanRows struct {
 
 	indexes  indexSet
 	ordering *relation.Index // the index that spec.Cutoff uses
-	unfixed  *scanHorizon    // the horizon that the scan must fix when it begins, or nil
+	unfixed  *scanHorizon    // a sort's horizon that the scan must determine when it begins (see fixHorizon), or nil
 	guard    *link           // see join_guard.go; or nil
 	estimate *int64          // caches candidates; nil until it is needed
 	batched  bool            // see batch.go
@@ -170,8 +170,9 @@ func (it *scanRows) nextRow(ctx context.Context) bool {
 }
 
 // failsPrefilter reports whether the row fails a prefilter whose condition may be null for that row. A relation drops
-// most such rows, but not the first row of a page. AND continues after a null, so a later condition may raise an error
-// for that row. The caller ignores that error, because errors must not depend on where pages begin.
+// most such rows, but not the first row of a page, which therefore reaches the filter. There, AND continues after the
+// null, so a later condition may raise an error. The caller ignores that error, because errors must not depend on where
+// pages begin.
 func (it *scanRows) failsPrefilter() bool {
 	return slices.ContainsFunc(it.spec.Prefilters, func(p relation.Prefilter) bool {
 		v := it.f.row[p.Column]

@@ -51,9 +51,10 @@ func below(rows Rows, e expr, stops func(expr) bool) (Rows, expr) {
 // scanOf returns the scan from whose rows e is computed, and e in terms of those rows. It descends through joins too.
 // It returns nil unless there is exactly one such scan, and that scan can still be narrowed.
 //
-// If stops is nil, scanOf also follows a column into the nullable side of an outer join. An equality on the column may
-// drop a row there, because the null that replaces the row fails the equality too. This requires that no step on the
-// way raises an error for that null.
+// If stops is nil, scanOf also follows a column into the nullable side of an outer join. A join above may then use an
+// equality on the column to skip rows of that side. The outer join puts nulls in place of a skipped row, but a null
+// fails the equality too, so the result stays the same. This requires that no step on the way raises an error for that
+// null.
 func scanOf(rows Rows, e expr, stops func(expr) bool) (*scanRows, expr) {
 	safe, _ := below(rows, nil, noticesNull)
 	rows, e = below(rows, e, stops)

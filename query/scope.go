@@ -135,7 +135,7 @@ type rangeEntry struct {
 	scalar bool
 	// padded says that an outer join may fill the row up with nulls.
 	padded  bool
-	witness expr // or nil: see addWitness
+	witness expr // a column that is null only in such a padded row (see addWitness); or nil
 }
 
 func (n *namespace) add(o namespace) {

@@ -99,9 +99,10 @@ func errCovered(name string, at int32) error {
 		WithHint("Qualify it with the alias of its table or function, or choose another name.")
 }
 
-// isUsersName reports whether the statement itself introduces the name, or reads a relation of that name. If not, the
-// name means the innermost column, as usual. In that case either the outer column is the id of a stream, or the inner
-// one is the version of a table with the option key. A program written for PostgreSQL has neither.
+// isUsersName reports whether the statement itself introduces the name, or reads a relation of that name. If it does
+// neither, the name means the innermost column, as usual. That is safe, because the names can then clash in only two
+// ways: the outer column is an id column of a stream, or the inner column is the version of a table with the option
+// key. A program written for PostgreSQL has neither.
 func (a *analyzer) isUsersName(name string) bool {
 	isNamed := func(rel relation.Relation) bool { return rel.Desc().Name == name }
 	return slices.ContainsFunc(a.reads, isNamed) || syntax.Introduces(a.outermost, name)

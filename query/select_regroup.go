@@ -144,8 +144,8 @@ func (b *selectBuilder) expandedAgain(result *computed) expr {
 	return &out
 }
 
-// rowOverGroups is partOverGroups for a row that is not a key. A group keeps the row's fields, but not its witness
-// column (see addWitness).
+// rowOverGroups is partOverGroups for a row that is not a key. A group keeps the row's fields, but not its witness,
+// which is the column that tells whether an outer join has found a match (see addWitness).
 func (b *selectBuilder) rowOverGroups(row *rowExpr) (expr, error) {
 	for _, field := range row.args {
 		c, ok := field.(*column)

@@ -106,9 +106,9 @@ func (n *projectNode) computing(columns columnSet) *projectNode {
 	return &out
 }
 
-// reading returns the columns that a stream's scan has to decode, for its reader and for its own filter. The entry's
-// own columns and the version are kept whenever the statement names them, because the handling of pending rows depends
-// on that.
+// reading returns the columns that a stream's scan has to decode, for its reader and for its own filter. entry_id,
+// term, appended_at and the version are kept whenever the statement names them, even if no step reads them. The
+// handling of the transaction's uncommitted rows depends on whether they are named (relation.ScanSpec.Uses).
 func (n *scanNode) reading(columns columnSet) []bool {
 	desc, used := n.rel.Desc(), slices.Clone(n.used)
 	columns = columns.with(append(keyExprs(n.order), n.filter...)...)

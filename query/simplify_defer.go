@@ -108,8 +108,9 @@ func (s *simplifier) deferFor(uses []*expr, input *planNode, plain columnSet, sp
 	}
 }
 
-// deferring returns a copy of p in which the errors of a column are deferred. It returns nil if deferring is of no
-// use, or if a step on the way reads the column.
+// deferring returns a copy of p in which the errors of a column are deferred. It returns nil if the column cannot fail,
+// or if its value is used for every row anyway. It also returns nil if a step between p and the column's projection
+// reads the column.
 func (s *simplifier) deferring(p planNode, index int, spares bool) planNode {
 	s.effort--
 	if s.effort < 0 {

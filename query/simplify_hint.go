@@ -14,10 +14,12 @@ import (
 // The original condition stays in place, so a hint may be dropped anywhere. A hint may pass a step if the input rows
 // that it removes affect only output rows that the condition removes.
 //
-// A hint never causes an error. If it fails for a row, the row passes. Nor does it ask for trimmed entries.
+// A hint never causes an error. If it fails for a row, the row passes. Unlike a bound, a hint that covers trimmed
+// entries causes no error about them either.
 type hint struct {
 	cond expr
-	// saves says that the hint has passed a step that works on each row, so checking it here saves work.
+	// saves says that the hint has passed a step that spends time on each row. A filter with the hint then saves that
+	// step some work.
 	saves bool
 	// narrowed is set if the hint is useful only for narrowing scans. It counts the scans that the hint has narrowed.
 	narrowed *int

@@ -25,8 +25,8 @@ func newFirstOfEachKey(s *rowSorter, on []expr) *firstOfEachKey {
 func (d *firstOfEachKey) offer(row []Value) error {
 	if len(d.rows) == 0 {
 		d.places, d.numbers = nil, nil
-		// Look for duplicates only if the previous run had enough of them. Otherwise detecting duplicates costs more
-		// than sorting them.
+		// A new sorted run begins. Look for duplicates in it only if the rows so far had enough of them. Otherwise
+		// detecting duplicates costs more than sorting them.
 		if d.duplicates >= d.added/4 {
 			d.places, d.numbers = map[string]int{}, map[int64]int{}
 		}

@@ -9,7 +9,8 @@ import (
 // row. For example, an average over all rows of the same category is computed once for each category, and not for each
 // row.
 type memo struct {
-	// frame identifies one opening of the enclosing query. The rows further out are constant during that time.
+	// frame identifies one opening of the enclosing query. The rows of the queries further out do not change during one
+	// opening, so the cache key need not include them.
 	frame   *frame
 	results map[string]Value
 	kept    memory.Budget

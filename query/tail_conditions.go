@@ -15,8 +15,9 @@ import (
 var errFindsItself = pgerror.Unsupported("a search for missing rows in the stream of a tail, in which an entry can find itself,").
 	WithHint("Say which entries count, as in NOT EXISTS (SELECT FROM s WHERE s.k = t.k AND s.entry_id < t.entry_id).")
 
-// checkConditions refuses a condition under which an entry would find itself. It also marks a tail whose conditions
-// ask for earlier entries. Such a tail fails when it begins, if its stream has earlier entries.
+// checkConditions refuses a condition under which an entry would find itself. It also marks a tail whose conditions ask
+// for entries that may already exist. If such a tail names no first entry, it would begin after those entries, so it
+// fails unless its stream is empty.
 func (c *tailRule) checkConditions(root planNode, w *work) {
 	t := tracer{work: w, rows: map[planNode][]sources{}, outer: map[any]sources{}, avoided: map[*scanNode]bool{}}
 	t.plan(root, true)
@@ -50,7 +51,8 @@ func (c *tailRule) isContinued(tail *scanNode, united []sources) bool {
 	})
 }
 
-// asksEarlier reports whether a test chooses the entries of a tail by their position.
+// asksEarlier reports whether a test chooses the entries of a tail by their position (entry_id, appended_at or
+// version), and so may ask for entries that already exist. An upper limit does not count.
 func (t *tracer) asksEarlier(x columnTest) bool {
 	isUpperLimit := !x.negated && strings.HasPrefix(x.op, "<") && bareColumn(x.left) != nil
 	isKey := func(k columnTest) bool { return k.other.scan == x.other.scan && k.op == "=" && !k.column.isPosition() }

@@ -19,7 +19,7 @@ type streamWatch struct {
 	streams []relation.Relation
 	counts  []relation.RangeCount // the count of each stream at the last check; nil before the first
 	page    uint64                // Snapshot.TailPages at the last check
-	pinned  bool                  // the last check has read the snapshot
+	pinned  bool                  // run.atSnapshot at the last check
 }
 
 // watch returns a watch on the streams that a plan reads. It returns nil if the plan reads no stream, or the statement
@@ -117,8 +117,8 @@ func (f *refresher) next() (_ planNode, replaces bool, err error) {
 	return f.scan.around(*scan), !adds, nil
 }
 
-// hasOwnRows reports whether the transaction may have added rows to the stream. They have no entry_id yet, so a range of
-// entries would leave them out.
+// hasOwnRows reports whether the transaction may have added rows to the stream. Those rows may have no entry_id yet, so
+// a scan of a range of ids would leave them out.
 func (f *refresher) hasOwnRows() bool {
 	r := f.watch.run
 	pending, ok := implements[relation.Pending](r.view(f.scan.rel))

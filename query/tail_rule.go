@@ -12,8 +12,8 @@ import (
 // before the tail. Or it reads the stream anew for each entry of the tail. Any other plan is refused, because it would
 // read a stream once and use the stale rows for later entries.
 //
-// A page of walle.read() also has entries that are newer than the snapshot. It therefore counts as a finite tail,
-// unless the statement reads nothing else.
+// A page of walle.read() also has entries that are newer than the snapshot. If the statement reads a stream in any
+// other place, the page therefore counts as a finite tail.
 
 func errBesideTail(what, hint string) error {
 	return pgerror.Unsupported("%s", what).WithHint("%s", hint).

@@ -81,7 +81,8 @@ func (s *selection) intersect(t selection) {
 }
 
 // unite returns a selection that includes the rows of all alternatives, and reuses their memory. It keeps each kind of
-// restriction, such as spans of entry_id, that all alternatives have. A mixture of kinds is expressed as a lookup.
+// restriction, such as spans of entry_id, that all alternatives have. Alternatives that restrict the rows in different
+// ways can be expressed only as a relation.Lookup: see eitherOf.
 func unite(alternatives []selection) selection {
 	if alternatives = slices.DeleteFunc(alternatives, selection.isEmpty); len(alternatives) == 0 {
 		return selectionOf(byEntry)

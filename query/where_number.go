@@ -9,7 +9,8 @@ import (
 )
 
 // A comparison with a number of any type counts as a bound of entry_id, because some drivers send all numbers as
-// numeric or float8. If entry_id >= 3.0 were only a filter, it would skip trimmed entries without an error.
+// numeric or float8. A bound raises an error if it asks for trimmed entries. If entry_id >= 3.0 were only a filter, the
+// scan would skip those entries silently.
 
 func isNumber(t OID) bool {
 	return datum.IsInteger(t) || t == datum.NumericOID || t == datum.Float4OID || t == datum.Float8OID

@@ -189,8 +189,8 @@ func anyOf(parts ...term) term {
 }
 
 // limits reports whether the term can restrict a scan. The function useful says which comparisons can do that. An AND
-// needs one part that restricts the scan. An OR needs one such part too, and each of its other parts must either
-// restrict the scan, or be a part that known values can rule out.
+// needs one part that restricts the scan. An OR needs one such part too. Each of its other parts must also restrict the
+// scan, unless known values may make that part false, as with $1 IS NULL.
 func (t term) limits(useful func(comparison) bool) bool {
 	found := t.kind == comparedTerm && useful(t.comparison)
 	for _, part := range t.parts {

@@ -18,7 +18,7 @@ const (
 	// maxPlanDepth is twice the depth of any tree that the parser admits. A plan gets deeper only through references
 	// to WITH queries and named windows.
 	maxPlanDepth = 20_000
-	// textPerPart is how many bytes of a constant count as one more part.
+	// textPerPart is how many bytes of a constant count as one more part of the plan, towards maxPlanParts.
 	textPerPart = 32
 
 	// For the first freeSteps steps, planning neither waits for a turn on a processor nor checks the heap. After that,

@@ -17,14 +17,15 @@ type ConfigNumber uint64
 //	2 {a b d}, old {a b c}     whatever needs a majority needs one of both
 //	3 {a b d}                  once a term has served in 2; or {a b c}, to take the change back
 //
-// Configuration 2 shares a majority with each of the other two. So a claim in any of them finds whatever was
-// committed in the configuration before.
+// In configuration 2, every decision needs a majority of both sets. So its quorums overlap with those of configurations
+// 1 and 3, and a claim in any configuration finds whatever was committed in the previous one. A term has served once a
+// majority has begun it, and holds the whole log before it (see Served).
 type Configuration struct {
 	Number  ConfigNumber
 	Members []NodeID // sorted, without duplicates, never changed in place
 	Old     []NodeID // the previous members while a change is under way, otherwise nil; kept like Members
 	// Recovered is the number of the first configuration after the last permanent loss of a majority; 0 if there was
-	// none. That configuration shares no majority with its predecessor.
+	// none. The quorums of that configuration need not overlap with those of its predecessor.
 	Recovered ConfigNumber
 }
 

@@ -39,11 +39,11 @@
 //	             would show whether they are committed
 //	trim         dropping a committed prefix; first is the lowest entry kept
 //	base         the entry before first
-//	quorum       a majority of the members; while they change, one of the old members as well
+//	quorum       a majority of the members; while they change, a majority of the old members as well
 //	configuration  the members, and the old ones while they change; each term has one
 //	position     an entry id and the chain (checksum) of everything up to it
 //	round        one attempt of a claim at one term (in package node: one turn of an owner's loop)
-//	incarnation  one run of a node's data directory; its mark rises as it syncs (package incarnation)
+//	incarnation  one run of a node's data directory, from a start to the next (package incarnation)
 //	pace         how long round trips take while most nodes are slow; timeouts grow with it
 //	to rise      a serving writer takes a greater term and keeps its log
 //

@@ -35,13 +35,14 @@ type End struct {
 type Leased struct {
 	Term   Term
 	Commit EntryID
-	// Ahead says that no entry above Commit has been read either, because none has been in flight for AheadFor.
+	// Ahead says that no entry above Commit has been read either. The writer knows this if all its uncommitted entries
+	// are younger than AheadFor, since no replica can have learned of their commit yet.
 	Ahead bool
 }
 
 // AheadFor is how long after accepting an entry a writer can be sure that no replica learns of its commit first.
-// After measureAfter, the replicas may work out the commit themselves. As with a lease, the writer relies on only
-// three quarters of that time, to allow for clock drift.
+// If the writer stays silent for the time measureAfter, the replicas ask each other, and may work out the commit
+// themselves. As with a lease, the writer relies on only three quarters of that time, to allow for clock drift.
 const AheadFor = measureAfter / 4 * 3
 
 func (AskEnd) IsRequest() bool  { return true }
@@ -67,9 +68,9 @@ func (r *Replica) Standing() Standing {
 	return s
 }
 
-// Awaited tells a Writer that a read on the node in the field By waits for the commit of the entries taken so far. The
-// writer then sends the notices of those commits without delay: to that node, or to all members if that node has no
-// replica.
+// Awaited tells a Writer that a read on the node in the field By waits for the commit of the entries taken so far. As
+// soon as those entries are committed, the writer sends a notice, which is an Append that only tells the commit. The
+// notice goes to that node, or to all members if that node has no replica.
 type Awaited struct{ By NodeID }
 
 func (Awaited) input() {}

@@ -110,8 +110,8 @@ func (c *Codec) appendTimeText(buf []byte, typ OID, n int64) []byte {
 	return c.appendTimestamptz(buf, n)
 }
 
-// appendFloat prints the shortest text that parses back to f. With extra_float_digits <= 0, it prints only the
-// significant digits that the type guarantees.
+// appendFloat prints the shortest text that parses back to f. The parameter extra is the setting extra_float_digits. If
+// it is at most 0, appendFloat instead rounds f to 15+extra significant digits, or 6+extra for a float4.
 func appendFloat(buf []byte, typ OID, f float64, extra int) []byte {
 	bits, digits := 64, 15
 	if typ == Float4OID {

@@ -103,7 +103,7 @@ func IsMoment(t OID) bool {
 	return t == DateOID || t == TimestampOID || t == TimestamptzOID
 }
 
-// Comparable says whether values of type t have an order here.
+// Comparable reports whether WALLE can compare and sort values of type t.
 func Comparable(t OID) bool {
 	switch t {
 	case JSONOID, UnknownOID, XMLOID, VoidOID, JSONPathOID:

@@ -233,7 +233,8 @@ const (
 	intervalFullPrecision = 0xffff
 )
 
-// IntervalTypmod reads the modifiers of interval: the fields and the precision.
+// IntervalTypmod packs the parser's modifiers of the type interval into a type modifier. mods[0] is the mask of fields,
+// and the optional mods[1] is the precision.
 func IntervalTypmod(mods []int) int32 {
 	precision := intervalFullPrecision
 	if len(mods) > 1 {

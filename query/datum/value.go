@@ -21,8 +21,8 @@ const (
 	KindFloat                // num holds the bits of a float64
 	KindString               // ptr and num: the bytes of a text as UTF-8 or of a bytea, and their length
 	KindTime                 // num: µs since 2000-01-01 (timestamps), days (date), µs (time)
-	KindNumeric              // ptr: *apd.Decimal; num is 1 if that is in a block
-	KindInterval             // ptr: *Interval; num is 1 if that is in a block
+	KindNumeric              // ptr: *apd.Decimal; num is 1 if the decimal shares an allocation: see inBlock
+	KindInterval             // ptr: *Interval; num is 1 if the interval shares an allocation: see inBlock
 	KindArray                // ptr: *Array
 	KindRecord               // ptr: *Record
 	KindJSON                 // a jsonb. ptr: *JSON, or *jsonText if num is 1
@@ -132,7 +132,7 @@ func (v Value) IsSmallNumeric() bool { return v.kind == KindNumeric && v.num != 
 // IsTrue says whether a boolean is true, and not false or null.
 func (v Value) IsTrue() bool { return v.kind == KindBool && v.num != 0 }
 
-// Clone returns a value that shares no memory with v, so it outlives the row or buffer that v is borrowed from.
+// Clone returns a value that shares no memory with v, so it outlives the row or buffer from which v is borrowed.
 func (v Value) Clone() Value {
 	switch v.kind {
 	case KindString:
@@ -215,8 +215,8 @@ func (v Value) without(n *int) bool {
 	return *n < 0
 }
 
-// Size estimates the memory of v in bytes, for the accounting of sorts and hash tables. It gives the size of a copy: a
-// shared part counts each time that it occurs, and a number counts with all its digits.
+// Size estimates the memory of v in bytes, for the accounting of sorts and hash tables. The estimate is the size of a
+// clone: a part that v refers to several times counts each time, and a numeric counts with all its digits.
 func (v Value) Size() int64 { return v.SizeUpTo(math.MaxInt64) }
 
 // SizeUpTo is like Size, but stops counting once the size exceeds the given limit.

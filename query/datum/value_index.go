@@ -1,6 +1,6 @@
 package datum
 
-// HashCompatible says whether equal values of the types have equal keys.
+// HashCompatible reports whether a value of type l and an equal value of type r have the same hash key (see AppendKey).
 func HashCompatible(l, r OID) bool {
 	if l == r {
 		return Comparable(l)
@@ -62,7 +62,8 @@ func (x *ValueIndex) key(v Value) string {
 	return string(AppendKey(nil, x.t, v))
 }
 
-// isPlain says whether the number in v is the whole value.
+// isPlain reports whether v is an integer, a time or a boolean. Two values of one such type are equal exactly if their
+// Int() is equal.
 func isPlain(v Value) bool {
 	return v.Kind() == KindInt || v.Kind() == KindTime || v.Kind() == KindBool
 }

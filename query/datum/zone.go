@@ -152,8 +152,8 @@ func ToLocal(us int64, loc *time.Location) int64 {
 	return us + int64(off)*MicrosPerSecond
 }
 
-// FromLocal converts a local time in loc to a timestamptz. A local time that a clock change skips uses the offset from
-// before the change. One that occurs twice uses the offset from after the change.
+// FromLocal converts a local time in loc to a timestamptz. If a clock change skips the local time, FromLocal uses the
+// offset from before the change. If the local time occurs twice, it uses the offset from after the change.
 func FromLocal(us int64, loc *time.Location) int64 {
 	switch {
 	case us == Infinity || us == NegInfinity || loc == time.UTC:

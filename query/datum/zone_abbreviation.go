@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// abbreviations.txt has PostgreSQL's default abbreviations of zones, behind the offset or the
-// zone that they stand for.
+// abbreviations.txt has PostgreSQL's default abbreviations of zones. Each line has an offset or a zone's name, followed
+// by the abbreviations that stand for it.
 //
 //go:embed abbreviations.txt
 var abbreviationList string
@@ -37,7 +37,7 @@ func abbreviation(name string) (*time.Location, bool) {
 }
 
 // msk is Moscow's standard time. It is the only abbreviation whose offset has changed over time and that the tz
-// database knows, so ZoneOffset looks up its historical offset there.
+// database knows, so ZoneOffset looks up MSK's historical offsets in the zone Europe/Moscow.
 var msk = time.FixedZone("MSK", 3*3600)
 
 var moscow = sync.OnceValue(func() *time.Location {

@@ -14,7 +14,7 @@ type ZoneClock struct {
 	wall zoneSpan // the span of the last local time that was converted
 }
 
-// zoneSpan is a time for which one offset holds in a zone.
+// zoneSpan is a period during which a zone's offset does not change.
 type zoneSpan struct {
 	since, until int64 // µs since 2000-01-01, until exclusive; an open end is the limit of int64
 	seconds      int   // east of UTC

@@ -15,7 +15,7 @@ import (
 type Budget struct {
 	Node    *Limit
 	Ledger  *Ledger // the statement's ledger; if nil, nothing is counted for the role
-	Site    any     // identifies the operator in the Ledger; if it is nil, What does
+	Site    any     // identifies the operator in the Ledger, together with What and Grows; may be nil
 	WorkMem int64   // in bytes
 	Used    int64
 	What    string // the operator, for the message
@@ -30,8 +30,8 @@ type Budget struct {
 	// Refused is set once the budget has refused to let the statement keep more memory.
 	Refused bool
 
-	overQuota error // the last step exceeded the quota of the role
-	inReserve bool  // the last step needed memory that is reserved for other roles
+	overQuota error // set if the last check found the role's quota exceeded
+	inReserve bool  // the last check needed memory that is reserved for other roles
 }
 
 // At returns a copy of b for the operator at the given site of the plan.
@@ -61,8 +61,8 @@ func (b *Budget) Fits(n int64) bool {
 	return b.count(n) && b.Used <= b.WorkMem && !(steps && b.shouldYield())
 }
 
-// leastWorkMem replaces work_mem while the node is short of memory. It is half of a workspace, whose other half is for
-// the buffers of files.
+// leastWorkMem replaces work_mem while the node is short of memory. It is half of a Workspace. The other half is for
+// the buffers of temporary files.
 const leastWorkMem = WorkspaceBytes / 2
 
 // shouldYield reports whether the operator should spill although the node still has room.

@@ -6,10 +6,10 @@
 //	                           ├─ Spare    plans, which can be made again
 //	                           └─ the buffers of its socket
 //
-// The balance is the node's measured memory: the heap, the stacks and the sockets. The accounts only estimate who has
-// taken it. A Loan is memory that is requested before it is allocated, so the borrower can wait for it. Each purpose
-// of a loan has a floor, an amount that is lent even if the node is full. An overdraft is a loan beyond the floor. The
-// headroom is extra room above the limit, for values that are being built.
+// The balance is the node's measured memory: the heap, the stacks and the sockets. The accounts only estimate how much
+// of it each session has taken. A Loan is memory that is requested before it is allocated, so the borrower can wait for
+// it. Each purpose of a loan has a floor, an amount that is lent even if the node is full. An overdraft is a loan
+// beyond the floor. The headroom is extra room above the limit, for values that are being built.
 //
 // As the balance rises, the node takes the least harmful measure first.
 //

@@ -8,7 +8,8 @@ import (
 )
 
 // A cursor, a suspended portal or a slow export keeps its rows for as long as its client likes, and its session does
-// nothing meanwhile. So the session hands the statement over, and any goroutine that needs the memory spills the rows:
+// nothing meanwhile. So the session parks the statement, and any goroutine that needs the memory may spill the rows to
+// a file:
 //
 //	running ── Account.Park ──▶ idle ── Limit.SpillIdle, or before a refusal ──▶ spilled
 //	   ▲                         │                                                  │

@@ -64,7 +64,8 @@ func (l *Ledger) role() *Role {
 }
 
 // Check calls Role.Check, or node.Check if the ledger has no Account. A statement that holds a loan for a large entry
-// may use the headroom as well, so that it can process the entry.
+// must be able to process that entry. So for such a statement, Check fails only if the heap exceeds the limit plus the
+// headroom (see reserve.go).
 func (l *Ledger) Check(node *Limit) error {
 	switch r := l.role(); {
 	case r == nil:

@@ -1,6 +1,6 @@
 package memory
 
-// All rules compare the balance of the account with these levels.
+// All rules compare the balance, which is the node's measured memory, with these levels.
 //
 //	0 ─────────────── half ──────────── Bytes-quarter ─────────── Bytes ──── Bytes+margin
 //	  all may keep         the node saves              the reserve       only small sessions
@@ -13,7 +13,7 @@ func (l *Limit) half() int64 { return l.Bytes / 2 }
 func (l *Limit) quarter() int64 { return l.Bytes / 4 }
 
 // margin is the least amount of memory that is worth a costly step: collecting garbage early, dropping plans, or ending
-// readers. It is also how far small sessions may overdraw the account.
+// readers. It is also how far small sessions may push the balance beyond the limit.
 func (l *Limit) margin() int64 { return l.Bytes / 16 }
 
 // The method little returns how much a role may keep without ever counting as the cause of a shortage.

@@ -8,8 +8,8 @@ import "github.com/walle-log/walle/query/datum"
 // drops one value for each row.
 
 // headroom is how far the values of all sessions together may push the heap beyond the limit. It lets a statement
-// build a value even when sorts and caches have filled the heap. The padding is subtracted, since Go's own memory
-// limit counts it.
+// build a value even when sorts and caches have filled the heap. Limit.Padding is heap that takes no real memory. It is
+// subtracted because Go's own memory limit counts it anyway.
 func (l *Limit) headroom() int64 { return datum.MaxText + l.Bytes/8 - l.Padding }
 
 // Reserve sets bytes aside until Release. It collects the garbage before it fails.

@@ -18,8 +18,8 @@ func (s *Spare[T]) drop() { s.value.Store(nil) }
 // Get returns the value, or nil if it has been dropped.
 func (s *Spare[T]) Get() *T { return s.value.Load() }
 
-// Keep replaces the value with one of the given size. If the role is over its quota, the session's other spares are
-// dropped.
+// Keep replaces the value with one of the given size. If the role is over its quota, and the session's other spares
+// exceed the constant allowance, Keep drops them.
 func (s *Spare[T]) Keep(a *Account, value *T, bytes int64) {
 	s.Release()
 	if quota := a.role.quota().Bytes; quota >= 0 && a.role.Used() > quota && a.spared.Load() > allowance {

@@ -9,7 +9,7 @@ import "context"
 const (
 	// WorkspaceBytes is an estimate of those buffers.
 	WorkspaceBytes = 512 << 10
-	// leastWorkspaces is how many workspaces the floor has room for, however small the node's limit is.
+	// leastWorkspaces is how many workspaces are lent even if the node is full, however small the node's limit is.
 	leastWorkspaces = 64
 	// ownWorkspaces is how many workspaces each role gets without waiting, even if other roles never repay theirs.
 	ownWorkspaces = 4
@@ -24,8 +24,9 @@ type Workspace struct {
 // Await borrows the workspace before a long read. At that point the statement holds almost nothing, and can afford to
 // wait.
 //
-// Idle cursors and slow readers keep their buffers without holding a workspace, so the queue does not limit their
-// number. If a role has pushed the node over its limit with such buffers, Await refuses the role's next long query.
+// Idle cursors and slow readers keep their buffers without holding a workspace, so the wait for a workspace does not
+// limit how many of them there are. If a role has pushed the node over its limit with such buffers, Await refuses the
+// role's next long query.
 func (w *Workspace) Await(ctx context.Context) error {
 	if !w.lacks() {
 		return nil
@@ -69,8 +70,8 @@ func (w *Workspace) Repay() {
 }
 
 // LeaveWorkspaces repays the workspaces of a session that is about to wait for its client, which may take any time.
-// The heap already shows what its statements hold. They borrow again when they begin another long read or another
-// file.
+// By now the buffers are allocated, so the measured heap accounts for them. The statements borrow again when they begin
+// another long read or another file.
 func (a *Account) LeaveWorkspaces() {
 	if a.Borrowed(Work)+a.Borrowed(Spill) > 0 {
 		a.repayIf(func(n *Loan) bool { return n.Bytes() > 0 && (n.Purpose == Work || n.Purpose == Spill) })

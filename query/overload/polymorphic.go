@@ -43,8 +43,9 @@ func resolvePolymorphic(declared, actual []OID, result OID) (resolved, bool) {
 	return out, true
 }
 
-// unifyExact finds the single type that anyelement and anyarray stand for in a call. If all such arguments have
-// unknown type, it assumes text, as PostgreSQL does for anycompatible.
+// unifyExact finds the single type that anyelement and anyarray stand for in a call. It returns 0 if there is no such
+// argument, or if all of them have unknown type. The second result is false if the arguments contradict each other or
+// their declared types.
 func unifyExact(declared, actual []OID) (OID, bool) {
 	elem := OID(0)
 	agree := func(t OID) bool {

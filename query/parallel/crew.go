@@ -28,7 +28,7 @@ type crew struct {
 	source relation.Divisible
 	loan   *memory.Loan // for parts
 	parts  []*part      // a ring; part number n is at n % len(parts)
-	todo   chan *part   // the scheduled parts that nobody has taken yet; it has room for all parts
+	todo   chan *part   // the scheduled parts that no goroutine has taken yet; it has room for all parts
 
 	scheduled, returned int   // counts of parts
 	next, left          int64 // the first entry that is not scheduled yet, and how many entries remain
@@ -103,7 +103,7 @@ func (w *crew) schedule() {
 	}
 }
 
-// hire starts workers for the waiting parts, while the node has spare turns.
+// hire starts workers for the waiting parts, as long as the node has idle processors (spare turns, see package turn).
 func (w *crew) hire(turns *turn.Taker) {
 	for range min(len(w.todo), w.Workers-int(w.workers.Load())) {
 		spare, ok := turns.MaybeSpare()

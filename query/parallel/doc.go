@@ -6,7 +6,7 @@
 //	         ^   done    worker   session  waiting
 //	         the source
 //
-// Three rules keep a statement from noticing:
+// Three rules give a statement the same results and errors as without workers:
 //
 //  1. Parts are returned in order. Everything above the scan runs on the session's goroutine, and sees the same rows in
 //     the same order as without workers. So sums of floats and ties in a sort come out the same.
@@ -15,7 +15,8 @@
 //     by the ordinary path, after the same rows.
 //  3. The session never waits for a free worker: it reads the parts that no worker has taken.
 //
-// Start at Scan. A crew is one stretch of reading in parts. It needs spare turns for its workers, and a loan for its parts.
+// Start at Scan. A crew is the set of workers of a scan, from its start until the source has to read by itself again.
+// It needs a spare turn for each worker, and borrows the memory of its parts (memory.Loan).
 //
 // A part is a range of consecutive entries. The source is the ordinary sequential scan. A spare turn is the right to
 // use an idle processor (package turn).

@@ -42,8 +42,9 @@ const (
 	maxPause   = 256
 )
 
-// Scan returns the rows of its source, and uses workers to read ahead when that pays. Rows that a worker has read are
-// already filtered, and others are not: see Filtered. The session's goroutine owns the Scan.
+// Scan returns the rows of its source, and uses workers to read ahead when that pays. Rows that come from a part are
+// already filtered, and rows that come straight from the source are not: see Filtered. The session's goroutine owns the
+// Scan.
 type Scan struct {
 	config Config
 	source relation.Divisible

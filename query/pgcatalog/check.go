@@ -17,9 +17,9 @@ type check struct {
 // checksBound exceeds the number of checks that fit into the definition of a stream.
 const checksBound = 1 << 12
 
-// checkBits returns the bits in which the OID of a check differs from its stream's OID. They include indexBit, which
-// the OID of no other constraint has. The bits of the check's position are reversed, so that they fill the OID from
-// the top, away from the low bits that the OIDs of streams use.
+// checkBits returns the bits in which the OID of a check differs from its stream's OID. These bits include indexBit,
+// which keeps the OID apart from those of all other kinds of constraint. The bits of the check's position are reversed,
+// so that they fill the OID from the top, away from the low bits that the OIDs of streams use.
 func checkBits(position int) OID { return indexBit | OID(bits.Reverse32(uint32(position))>>1) }
 
 func (cat Catalog) checksOf(d *relation.Desc) (list []check) {

@@ -63,7 +63,8 @@ func (cat Catalog) identityOf(d *relation.Desc, i int) byte {
 }
 
 // isNotNull reports whether column i is shown as NOT NULL. In a shared stream, term and appended_at are shown as
-// nullable. They have no default there, so NOT NULL would make tools demand values for them, which INSERT refuses.
+// nullable. They show no default there (see defaultOf), so NOT NULL would make tools demand values for them. INSERT
+// refuses such values. Only pg_dump sees the two columns as NOT NULL.
 func (cat Catalog) isNotNull(d *relation.Desc, i int) bool {
 	if d.Shared && d.EntryID < i && i <= d.AppendedAt {
 		return cat.exports()
@@ -74,8 +75,9 @@ func (cat Catalog) isNotNull(d *relation.Desc, i int) bool {
 // defaultOf returns the default of column i as SQL, or "" if it has none. The columns that an append fills in show a
 // default, so that a generated model omits them from INSERT. Some tools recognize a generated id only by nextval().
 //
-// In a shared stream, those columns show no default. Tools would ask for generated columns with RETURNING, which would
-// make every INSERT in a transaction block fail. The stream accepts nulls for them instead.
+// In a shared stream, those columns show no default. Otherwise tools would ask for their values with RETURNING. The
+// values exist only after the commit, so every INSERT in a transaction block would fail. Instead, the stream accepts
+// nulls for those columns.
 //
 // IMPORT FOREIGN SCHEMA can copy these defaults into PostgreSQL, so they must not use anything that only WALLE has.
 func (cat Catalog) defaultOf(d *relation.Desc, i int) string {

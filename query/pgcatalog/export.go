@@ -19,7 +19,8 @@ func (cat Catalog) exports() bool {
 	return cat.Session != nil && IsDump(cat.Session) && cat.ExplicitPath() == nil
 }
 
-// IsDump is like Exports, but also holds while pg_dump has reset search_path, to expand the patterns of -t and -T.
+// IsDump is like Exports, but ignores search_path. So it also returns true while pg_dump has reset search_path to
+// expand the patterns of -t and -T.
 func IsDump(s Session) bool {
 	scans, _ := s.Setting("synchronize_seqscans")
 	return scans == "off"

@@ -78,7 +78,7 @@ func roleRecord(r *rights.Role, password string) record {
 const hiddenPassword = "********"
 
 // verifierFor returns what pg_authid and pg_shadow show of a password. Only members of pg_read_all_data see the
-// verifier, which a connection pooler looks up there.
+// verifier, which is the stored hash of the password. A connection pooler looks it up in these relations.
 func verifierFor(readsAll bool, r *rights.Role) string {
 	if !readsAll && r.Verifier != "" {
 		return hiddenPassword

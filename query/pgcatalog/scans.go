@@ -91,7 +91,8 @@ func (cat Catalog) CountSeek(d *relation.Desc, byKey bool) {
 }
 
 // wholeIndex returns the OID under which the catalogs show an index, given the relation.Index of one of its columns.
-// That is the OID of the key for a derived index, and otherwise the OID of the index's first column.
+// A derived index, which exists only to find ranges of the key, is shown as the key's index. Any other index has the
+// OID of the relation.Index of its first column.
 func wholeIndex(d *relation.Desc, part *relation.Index) OID {
 	if part.IsDerived() {
 		return d.OID | indexBit | keyBit

@@ -50,8 +50,8 @@ type SenderProgress struct {
 // CurrentLSN is the result of pg_current_wal_lsn().
 type CurrentLSN struct {
 	End uint64 // the exact position, which is the end of one slot's stream
-	// Shown is the value that the client sees. It is slightly below End, so that slots can recognize it: see
-	// logical.LSN.Vague.
+	// Shown is the value that the client sees. It is slightly below End, so that a slot can recognize and ignore it
+	// when a client reports it as its position: see logical.LSN.Vague.
 	Shown uint64
 }
 

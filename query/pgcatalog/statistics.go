@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/query/relation"
 )
 
-// listActivity is pg_stat_activity: walle.sessions under the names that PostgreSQL gives.
+// listActivity lists pg_stat_activity. Its rows are those of walle.sessions, with PostgreSQL's column names.
 func listActivity(cat Catalog) []record {
 	var list []record
 	for _, row := range cat.rowsOf("sessions") {

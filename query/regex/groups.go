@@ -113,8 +113,8 @@ func (s *search) lastRound(n *node, from, to int) int {
 	}
 }
 
-// cut returns the preferred end of a match that starts at the given position. The end must be one of the positions
-// that are marked as cuts.
+// cut returns the preferred end of a match that starts at the given position. The end must be in s.cuts, which holds
+// the positions from which the rest of the pattern can match.
 func (s *search) cut(t task, from, to int, prefers greed, tried *marks) int {
 	end, _ := s.scan(s.automaton(t), from, to, prefers, &s.cuts, tried)
 	return end

@@ -17,8 +17,8 @@ const minStride = 256
 // continued from those places without finding a match.
 func (s *search) scan(a *automaton, from, to int, prefers greed, ends, tried *marks) (end, stop int) {
 	c, text := s.cache, s.text
-	// The stride is at least the number of places, so that the set tried has one bit for each place at each
-	// checkpoint.
+	// The set tried records a place at a checkpoint in the bit checkpoint+place. The stride exceeds the number of
+	// places, so that the bits of two checkpoints do not overlap.
 	stride := max(minStride, 1<<bits.Len(uint(len(a.places))))
 	before, _ := s.charBefore(from)
 	st, checkpoint := c.start(a, s.kindOf(before)), (from|(stride-1))+1

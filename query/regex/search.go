@@ -18,8 +18,9 @@ type search struct {
 	work     int // steps since the host was asked
 	err      error
 
-	// A search tries one start position after the other. The field wasted counts the steps of failed tries. Once that
-	// count exceeds the remaining length of the text, the search marks all real starts in one backward pass.
+	// A search first tries one start position after the other. The field wasted counts the steps of failed tries. Once
+	// that count exceeds the remaining length of the text, the search finds all positions at which a match starts in
+	// one backward pass, and sets the field marked.
 	wasted int
 	marked bool
 

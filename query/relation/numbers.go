@@ -2,8 +2,9 @@ package relation
 
 import "github.com/walle-log/walle/query/datum"
 
-// Inside a node, a column has one number, whoever asks. Clients are told an attnum, in the catalogs and with each result.
-// Only this file knows how the two differ. For a table (id, item) with a key:
+// Inside a node, a column has the same number for all sessions. Clients are told an attnum instead, in the catalogs and
+// with each result. The attnum depends on how many of a table's hidden columns the client sees (Desc.Exposed). Only
+// this file knows how the two differ. For a table (id, item) with a key:
 //
 //	                       entry_id  term  appended_at  version  id  item
 //	number                        1     2            3        4   5     6
@@ -26,7 +27,8 @@ func (d *Desc) Number(index int) int {
 	return number
 }
 
-// AttnumOf translates a column's number for the client. Unlisted columns come below PostgreSQL's system columns.
+// AttnumOf translates a column's number for the client. The hidden columns that the client does not see get negative
+// attnums, below those of PostgreSQL's system columns.
 func (d *Desc) AttnumOf(number int) int {
 	const tableoid = -6
 	if number <= d.Unlisted() {

@@ -34,8 +34,8 @@ type ScanSpec struct {
 	AppendedAt Span
 	// Descending reverses the order of entry_id.
 	Descending bool
-	// Arrange sorts the Pending rows, and returns how many of them come before the committed rows. If Arrange is nil,
-	// the pending rows follow the end of the log.
+	// Arrange sorts the pending rows, which the transaction has inserted but not committed (see Pending). It returns
+	// how many of them come before the committed rows. If Arrange is nil, the pending rows follow the end of the log.
 	Arrange func(pending [][]datum.Value) (before int)
 	// Limit is the number of rows after which the reader will stop, or 0 if that is unknown. It is a hint. Rows
 	// outside of AppendedAt do not count towards the limit.
@@ -66,7 +66,8 @@ type ScanSpec struct {
 	// Follow makes the scan wait for new entries at the end of the stream, until ctx is done.
 	Follow bool
 	// AsksEarlier says that the reader of a Follow scan filters by entry_id or time, and so expects entries that
-	// already exist.
+	// already exist. If such a scan has no first entry, it would begin after those entries, so it fails unless the
+	// stream is empty.
 	AsksEarlier bool
 	// Continues says that this scan reads a later range of a tail, which may start beyond the stream's end.
 	Continues bool

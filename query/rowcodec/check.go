@@ -25,8 +25,9 @@ func Check(schema *state.Schema) error {
 		if err == nil && c.Default != nil {
 			_, err = ReadValue(&c, c.Default)
 		}
-		// Stored values of char(n) are all padded to one length, so equal rows have equal bytes. A query's value may
-		// not be padded.
+		// A char(n) column may be part of a further key, which is a unique key other than the main key. All its stored
+		// values are padded to one length, so equal values have equal bytes. It cannot be the main key, because a query
+		// looks that key up by a value that need not be padded.
 		isPadded := datum.OID(c.Type) == datum.BPCharOID && c.Typmod >= 0
 		if err == nil && (i+1 == schema.Key || (slices.Contains(further, i+1) && !isPadded)) {
 			err = CheckKey(c)

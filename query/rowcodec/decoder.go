@@ -15,7 +15,7 @@ type Decoder struct {
 	used    []usedColumn
 	reader  datum.StoredReader
 	scratch [][]byte // of DecodeAll
-	widened []byte   // scratch space for one column. Integers and numerics do not point into it
+	widened []byte   // scratch space for one column; reusable, since decoded integers and numerics do not point into it
 }
 
 type usedColumn struct {
@@ -23,7 +23,7 @@ type usedColumn struct {
 	skip     int // the fields between the previous used column and this one
 	typ      datum.OID
 	added    *state.Column // the column, if ADD COLUMN has given it a tag; otherwise nil
-	narrowed *state.Column // nil unless isNarrowed
+	narrowed *state.Column // the column, if its stored values must be widened (see isNarrowed); otherwise nil
 }
 
 // NewDecoder returns a decoder for the columns that are marked in the slice used. That slice is indexed like the

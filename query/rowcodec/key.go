@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/query/datum"
 )
 
-// KeyText returns a stored value for a message.
+// KeyText formats a stored value of column c for a message.
 func KeyText(c *state.Column, stored []byte) string {
 	v, err := ReadValue(c, stored)
 	if err != nil {

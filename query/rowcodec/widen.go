@@ -127,8 +127,8 @@ const weightAt, signAt, scaleAt, digitsAt = 2, 4, 6, 8
 func isFinite(numeric []byte) bool { return len(numeric) >= digitsAt && numeric[signAt] < 0xC0 }
 
 // narrow converts the binary form of a value to its stored form, in place. The stored form is the shortest integer, or
-// the lowest scale, that holds the value, but never less than the column's first type has. A value thus has the same
-// bytes under every type that the column has had. Keys and retries rely on that.
+// the lowest scale, that holds the value, but never shorter or lower than in the type with which the column was
+// created. A value thus has the same bytes under every type that the column has had. Keys and retries rely on that.
 func narrow(c *state.Column, value []byte) []byte {
 	first := c.First()
 	if datum.OID(c.Type) == datum.NumericOID {

@@ -270,8 +270,8 @@ func (d *transition) killWriters() {
 	}
 }
 
-// echo sends all answers that a node gives without changing its state. This does not restrict
-// what can happen after w, because the answers may be lost.
+// echo immediately sends every answer that a node would give to a message under way without changing its state. This
+// does not restrict what can happen after w, because the answers may be lost.
 func (d *transition) echo(from world) {
 	before := d.netAt // the index into the previous world, just as i is the index into w
 	for i := d.netAt; i < len(*d.w); i++ {

@@ -26,8 +26,9 @@ func (x *explorer) moves(w world, into []action) []action {
 	return into
 }
 
-// mayDecide reports whether the next configuration may follow now. The old members may leave only
-// if all nodes say that it is safe.
+// mayDecide reports whether the next configuration may follow now. The old members may leave only once the nodes'
+// reports show that a term has served in the joint configuration, and that the new members have copied the committed
+// entries.
 func (x *explorer) mayDecide(w world, r *record) bool {
 	now, next := x.configs[r.moves], x.configs[r.moves+1]
 	if now.Old == nil || next.Old != nil || slices.Equal(next.Members, now.Old) {
@@ -56,7 +57,8 @@ func (x *explorer) firstConfig(i int) int {
 	return slices.IndexFunc(x.configs, func(c replication.Configuration) bool { return c.Has(x.members[i]) })
 }
 
-// deciders returns the members whose majority is needed to commit anything.
+// deciders returns the members whose majority is needed to commit anything. While the members change, these are the old
+// members. A writer may still be in the previous configuration, where it needs no majority of the new members.
 func (x *explorer) deciders(r *record) replication.Configuration {
 	c := x.configs[r.moves]
 	if c.Old != nil {

@@ -8,9 +8,10 @@ import (
 )
 
 // A replica numbers its writes and reads. For the protocol, it matters which of them are done, but not how many there
-// have been. If the numbers counted, a repeated question would make a new state each time, without end. So after each
-// step, explore renumbers the writes, with 0 for the synced ones. It also resets the number of the reads, which are
-// all done. This needs the names of the fields. If a Replica has any other counters, nothing is renumbered.
+// have been. If these numbers were part of the state, each repetition of a request would make a new state, without end.
+// So after each step, explore renumbers the writes, with 0 for the synced ones. It also resets the number of the reads,
+// which are all done. The renumbering finds the fields by name, with reflection. If a Replica has counters that are not
+// listed below, nothing is renumbered.
 
 // counters names all fields of a Replica that are plain numbers: the numbers of writes, reads and tickets, and the
 // nonces of claims. When all reads are done, only the number of the last read is still stored.
@@ -74,8 +75,9 @@ func (n *node) renumber() {
 	}
 }
 
-// forgetRewinds clears what a writer keeps only for Underway, which no scope sends. A repeated refusal would otherwise make
-// a new state each time.
+// forgetRewinds clears the fields that a writer needs only to handle replication.Underway, a transport's report that
+// entries are still in transit. No scope sends that message. A repeated refusal would otherwise make a new state each
+// time.
 func (c *claim) forgetRewinds() {
 	peers := reflect.ValueOf(c.writer).Elem().FieldByName("peers")
 	for i := range peers.Len() {

@@ -3,11 +3,10 @@
 // orders in which messages may arrive, get lost or arrive again, all points at which a node may
 // crash, and all moments at which a timer may fire.
 //
-// It runs the released machines, [replication.Replica] and [replication.Writer], not a model of
-// them. A world consists of parts and of the messages under way. The parts are the nodes
-// (replica and disk), the claims (writers), and a record of facts that can't change any more.
-// Machines are pure functions of their state and input. So each state of a part is stored once
-// (parts.go), and the effect of an input on it is computed once and then looked up (local.go).
+// It runs the real state machines, [replication.Replica] and [replication.Writer], not a model of them. A world
+// consists of parts and of the messages under way. The parts are the nodes (replica and disk), the claims (writers),
+// and a record of facts that can't change any more. Machines are pure functions of their state and input. So each state
+// of a part is stored once (parts.go), and the effect of an input on it is computed once and then looked up (local.go).
 // A world is then a few numbers, and its successors are found without running a machine.
 //
 // # Worlds that need not be visited
@@ -38,9 +37,9 @@
 //
 // If each machine has its own clock, the clock stands still until one of the machine's timers
 // fires, and then shows the time of that timer. Whatever the real clocks do, the order in which
-// the timers fire is one of those tried. Everything but leases must work with any of them. The
-// times of a replica are stored relative to its clock, in microseconds. A lease is shorter than
-// that, so it has ended as soon as another claim waits for it.
+// the timers fire is one of those tried. Everything but leases must work in any of these orders. The times of a replica
+// are stored relative to its clock, in microseconds. In such a scope, a lease is shorter than a microsecond, so it has
+// ended as soon as another claim waits for it.
 //
 // If all machines share a clock, time moves in ticks, and timers fire at any time after they
 // are due. Leases are checked too.

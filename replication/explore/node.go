@@ -13,8 +13,8 @@ const stream replication.StreamID = 7
 // The constant begins is the starting time of every clock. It is so late that time 0 counts as long ago.
 const begins = 10 * longAgo
 
-// soon is a delay so short that a machine with its own clock skips it. So a lease of some nanoseconds has ended by
-// the time that it matters.
+// soon is a delay so short that a node with its own clock does not wait for it: settle fires such a timer at once. So a
+// lease of a few nanoseconds has ended before another claim can be delayed by it.
 const soon = time.Microsecond
 
 // node is a replica and its disk.
@@ -84,8 +84,8 @@ func (n *node) fire() []replication.Envelope {
 	return n.step(replication.Tick{})
 }
 
-// settle lets the timers fire that are due soon, and sets the clock back to its first time. So
-// states that differ only in time become the same.
+// settle lets the timers fire that are due soon, and then sets the clock back to the constant begins, shifting the
+// replica's stored times with it. So states that differ only in time become the same.
 func (n *node) settle() (sends []replication.Envelope, f *Failure) {
 	for range spins {
 		if !n.due(soon) {

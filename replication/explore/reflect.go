@@ -148,8 +148,8 @@ func flat(t reflect.Type) bool {
 	return true
 }
 
-// longAgo is the greatest age of a time. The machines never add more than this to a past time,
-// so they can't tell older times apart.
+// longAgo is the age beyond which shift replaces a stored time with 0. The machines never add more than longAgo to a
+// past time, so they can't tell older times apart.
 const longAgo = replication.Time(10e9)
 
 // grain is the unit to which times are rounded when each machine has its own clock.

@@ -16,9 +16,9 @@ const (
 	backfillPause = 200 * time.Millisecond
 )
 
-// backfill closes the gaps of a replica, each from its high end down. Each chunk is checked
-// before it is kept: it must fit the log above it (I6). The check uses the chain at the gap's
-// end or, if damage has left that unknown, the entry that follows.
+// backfill fills the gaps of a replica. It fetches each gap from other nodes in chunks, from the gap's high end down.
+// Each chunk is checked before it is kept: it must fit the log above it (I6). The check uses the chain at the gap's end
+// or, if damage has left that unknown, the entry that follows.
 //
 // A chunk that passes the check reveals the chain with which the next lower chunk must end. So the replica requests
 // the next chunk while the disk is still writing. Writes become durable in order, and each write stores the gap that
@@ -37,7 +37,7 @@ type backfill struct {
 
 	near    Nearness
 	sources []NodeID // see Sources
-	ownCopy bool     // this replica has set entries in doubt aside, so its own node is a source too
+	ownCopy bool     // this node keeps a copy of entries that were cut off the log (Write.InDoubt), so it is a source too
 }
 
 // The type above describes the entry right above a gap.
@@ -88,9 +88,9 @@ func (r *Replica) backfillDue() Time {
 	return b.at
 }
 
-// gapToFill returns the gap to fill next. On a full disk, only entries whose chain is not known
-// are fetched. They were damaged, so they take no new space, and a Begin or a trim may wait for
-// their chain.
+// gapToFill returns the gap to fill next. While the disk is nearly full, the replica fetches only a gap's last entry,
+// and only if that entry's chain is unknown. Such an entry was lost to damage, so writing it again takes no new space.
+// A Begin or a trim may be waiting for its chain.
 func (r *Replica) gapToFill() (Gap, bool) {
 	gaps, turn := r.state.Gaps, r.backfill.turn
 	for i := range gaps {
@@ -154,7 +154,8 @@ func aboveOf(entries []Entry) above {
 	return above{id: entries[0].ID, sum: entries[0].Sum, chain: entries[0].Chain}
 }
 
-// nextDonor returns the next node to ask: another member, or a source.
+// nextDonor returns the next node to ask: another member, or a node that may have a copy that is set aside (see
+// Sources).
 func (r *Replica) nextDonor() (NodeID, bool) {
 	donors, members := r.donors(), len(r.config.Nodes())
 	for i := range donors {

@@ -37,8 +37,8 @@ func (h History) Forgotten(first EntryID) EntryID {
 }
 
 // LastTerm returns the term of a log that ends at tail, which is the term of the last segment that the log has
-// reached. A segment that starts at tail+1 counts although it has no entries yet, because its writer has made this
-// log identical to the log that it continues.
+// reached. A segment that starts at tail+1 counts although it has no entries yet. It shows that this log equals the log
+// that the segment's writer chose to continue.
 func (h History) LastTerm(tail EntryID) Term { return h.TermAt(tail + 1) }
 
 // UpTo is the history of a log that ends at tail: without the segments that the log has not

@@ -6,7 +6,7 @@ import (
 )
 
 // Holder is a claim's description of itself. Replicas store it with their promise, and report it to other claims.
-// Usually it is just a name, as in all earlier releases. The other forms begin with holderMark:
+// Usually it is just a name. The other forms begin with holderMark:
 //
 //	| mark | 'a' | program 16 | role 4 | number 8 | name |    an attempt
 //	| mark | 'n' | name |                                     a claim that a node makes for itself
@@ -21,11 +21,12 @@ const (
 	attemptSize   = 16 + 4 + 8
 )
 
-// Attempt is one of the numbered claims of a program. A later attempt succeeds the earlier ones, and does not wait
-// for their leases (I8), unless its own is shorter. Other programs still wait for those leases, unless the program
-// releases the later attempt.
+// Attempt is one of the numbered claims of a program. A later attempt takes over from the earlier ones. It does not
+// wait for their leases (I8), unless its own lease is shorter. Other programs still wait for those leases, unless the
+// program releases the later attempt.
 //
-// The token alone would not be enough:
+// Replicas recognize the program by its token, a secret that it gives with each claim. Without the numbers, the token
+// would not be enough:
 //
 //  1. the program claims on node A, which hangs. It claims on B, and leads
 //  2. A wakes up, and its claim takes the stream at once. It finds its client gone, and releases

@@ -24,8 +24,9 @@ func (all Statuses) Reserving() (list Statuses) {
 }
 
 // FencedLease is the longest time for which a fenced writer may still rely on its lease; 0 if there is no such
-// writer. The replicas no longer know that writer's name. They reserve the stream for the claim that has fenced it,
-// until claimHoldOff after the end of the fenced writer's lease.
+// writer. A Status no longer names that writer, but the claim that has fenced it. The replicas reserve the stream for
+// that claim until claimHoldOff after the end of the fenced writer's lease. So a reservation that is longer than
+// claimHoldOff, for a claim that has not begun its term, reveals such a lease.
 func (all Statuses) FencedLease() (left time.Duration) {
 	for _, s := range all.Reserving() {
 		begun := slices.ContainsFunc(all, func(other Status) bool { return other.Last >= s.Promised })

@@ -19,8 +19,8 @@ import (
 // This file has the replica's side, and turn.go the claim's. A line only advises claims when to ask for promises. It is
 // not stored, no replica refuses anything because of it, and no invariant depends on it.
 //
-// Ordering claims by how long they have waited would need no tickets. But each replica would favour the claims that are
-// close to it, and three replicas could call three claims.
+// Ordering claims by their arrival would need no tickets. But each replica hears first from the claims that are near
+// it, so three replicas could give the turn to three different claims.
 
 const (
 	// absentAfter is how long a waiting claim may be silent before it is passed over, and so the longest delay that

@@ -3,9 +3,9 @@ package replication
 import "slices"
 
 // The catalog decides the configurations of a stream and numbers them. It sends Configure to each replica and each
-// writer when there is a new configuration. Claims do the rest: a term has one configuration, and a replica promises
-// terms only in the newest configuration that it knows. So the members change when a term begins, never within it. A
-// serving writer takes a new term at once.
+// writer when there is a new configuration. The change then takes effect through claims: a term has one configuration,
+// and a replica promises terms only in the newest configuration that it knows. So the members change when a term
+// begins, never within it. A serving writer takes a new term at once.
 
 // Configure tells a Replica or a Writer about a newer configuration of the stream.
 type Configure struct{ Config Configuration }
@@ -14,9 +14,9 @@ func (Configure) input() {}
 
 // configure makes the next round use c, and starts that round now.
 //
-// A releasing writer starts a round only if it is in the middle of a rise, because it then has no term to release
-// (testdata/members/release_while_rising). It never starts a round if it may already have a successor, since the
-// round could fence that successor (testdata/members/release_without_lease).
+// A releasing writer starts a round only if it is in the middle of taking a greater term (rise.go). It has then given
+// up its old term, and needs a new one to release (testdata/members/release_while_rising). It never starts a round if
+// it may already have a successor, since the round could fence that successor (testdata/members/release_without_lease).
 func (w *Writer) configure(now Time, c Configuration) {
 	releasing := w.phase == Releasing
 	mayHaveSuccessor := w.mayHaveSuccessor(now) || c.Recovered > w.cfg.Config.Recovered
@@ -54,7 +54,8 @@ func (w *Writer) adoptConfig() {
 // terms.
 //
 // The lost members may have promised terms that no survivor knows of. Those terms must not be used again, because a
-// term never has two writers, and programs compare terms as fencing tokens. Claims alone never use up 2^32 terms.
+// term never has two writers, and programs compare terms as fencing tokens. So each recovery moves on to a new range of
+// 2^32 terms, more than claims ever use up.
 func (c Configuration) leastTerm() Term { return Term(c.Recovered) << 32 }
 
 // RecoveredSince reports whether the stream lost a majority between an earlier term and t. Entries that were
@@ -101,9 +102,9 @@ func (r *Replica) isVoid(env Envelope) bool {
 	return env.Claim.IsZero() && env.From != r.self && env.Config < r.config.Recovered
 }
 
-// changesLog reports whether m is a writer's request to change the log. A frozen replica ignores such requests: the
-// writer that has its promise dates from before the recovery, and may have committed entries that the stream has
-// lost.
+// changesLog reports whether m is a writer's request to change the log. A replica that a recovery has frozen
+// (State.Frozen) ignores such requests: the writer that has its promise dates from before the recovery, and may have
+// committed entries that the stream has lost.
 func changesLog(m Message) bool {
 	switch m.(type) {
 	case Begin, Append:
@@ -139,7 +140,8 @@ func (c Configuration) Served(reports map[NodeID]Report) bool {
 }
 
 // Copied reports whether the new members have at least as many full copies as the old members that answer, or a full
-// copy each. A replica that has jumped votes, but it has no copy of the entries in its gap.
+// copy each. This needs a check of its own, because a replica with a gap counts towards a majority although it lacks
+// the gap's entries.
 //
 // A log that is long enough may still hold entries other than the committed ones, if it has not followed a later
 // term, or is void. So a new member counts only if it knows the entries to be committed. An old member counts if it

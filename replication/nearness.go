@@ -6,8 +6,8 @@ import "slices"
 // counts as farthest. Nearness only decides which node is asked first, so no invariant depends on it. Many machines
 // share one Nearness, so none of them may change it.
 //
-// As an input, it makes a Replica fill its gaps from the nearest member. A replica turns to the next member when one
-// fails to help, and returns to the nearest with the next Nearness.
+// As an input, it makes a Replica fill its gaps from the nearest member. If a member fails to help, the replica turns
+// to the next one. It returns to the nearest member when it is given a Nearness again.
 type Nearness map[NodeID]int
 
 func (Nearness) input() {}

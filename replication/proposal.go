@@ -129,7 +129,7 @@ func (w *Writer) forget(keep int) {
 	}
 	to = max(to, w.window.base.ID)
 	for to < w.commit && w.window.between(to, w.commit) > keep {
-		to = w.window.groupEnd(to + 1) // a replica that jumps to base must not land inside a group (I7)
+		to = w.window.groupEnd(to + 1) // a lagging replica skips ahead to the base, which must therefore end a group (I7)
 	}
 	w.window.forget(to)
 }

@@ -10,7 +10,7 @@ type tailRead struct {
 	askAt    Time    // when to ask the next peer
 	repeats  int     // how often a peer has not answered in time; each miss doubles the wait
 	timeouts int     // how many rounds have ended without an answer; each doubles the next timeout
-	slow     bool    // the tail was Underway in the last round that asked for promises
+	slow     bool    // the transport reported the tail as Underway in the last round that asked for promises
 	heldAt   Time    // when the replicas last heard of this claim
 }
 
@@ -88,9 +88,9 @@ func (w *Writer) awaitRest(now Time, out *Output) {
 	w.fetchRest(now, out)
 }
 
-// holdOthersOff repeats Prepare to the replicas that have promised. Their hold-off then begins again. Without
-// that, waiting claims would take the promises away from each other while each reads a long tail, and none
-// would succeed (TestLongTail).
+// holdOthersOff repeats Prepare to the replicas that have promised. Each replica then keeps other claims away for
+// another claimHoldOff. Without that, waiting claims would take the promises away from each other while each reads a
+// long tail, and none would succeed (TestLongTail).
 func (w *Writer) holdOthersOff(now Time, out *Output) {
 	if now < w.round.tail.heldAt.Add(claimHoldOff/4) {
 		return

@@ -81,9 +81,9 @@ const (
 	claimHoldOff = 500 * time.Millisecond
 	// saveCommitAfter is how long a commit may stay unwritten.
 	saveCommitAfter = time.Second
-	// CommitLag is how many bytes of entries may be written before the commit is written again.
-	// If all members restart, the next claim has to read this much more than what was
-	// uncommitted.
+	// CommitLag is how many bytes of entries may be written before the commit is written again. The stored commit may
+	// be behind by this much. So if all members restart, the next claim may have to read this many bytes of committed
+	// entries, in addition to the uncommitted ones.
 	CommitLag = 4 << 10
 )
 

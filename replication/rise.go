@@ -10,19 +10,21 @@ import (
 // succeed. The running lease is the writer's own, so the writer need not wait for it. But it cannot renew the lease
 // until the new term has begun.
 
-// riseDelay is how long a serving writer waits before it rises to win back a minority that another claim has taken.
+// riseDelay is how long a serving writer waits before it rises, if a minority of the replicas has promised a greater
+// term to another claim.
 const riseDelay = claimHoldOff + 100*time.Millisecond
 
-// skippedTerms is how many terms a contested rise skips. The other claim may have tried further terms since its last
-// one was seen, which would cost a second rise (testdata/claim/rise_above_retry).
+// skippedTerms is how many terms a writer skips when it rises above another claim. That claim may have tried greater
+// terms than the writer has seen, and the writer would then have to rise a second time
+// (testdata/claim/rise_above_retry).
 const skippedTerms = 4
 
 // riseLater waits before rising, so that the other claim can succeed or die.
 //
 // The first rise waits at most an eighth of the lease. It usually follows a split vote, which leaves the writer with
 // a bare majority. If one more member fails, the rise has to finish within the rest of the lease
-// (testdata/lease/rise_in_time). Later rises wait longer, or they could outbid a slow claim with force for ever
-// (testdata/lease/second_rise).
+// (testdata/lease/rise_in_time). Later rises wait longer. Otherwise the writer could keep outbidding a slow claim that
+// uses force, and that claim would never succeed (testdata/lease/second_rise).
 func (w *Writer) riseLater(now Time) {
 	w.round.attempt++
 	delay := riseDelay
@@ -32,10 +34,10 @@ func (w *Writer) riseLater(now Time) {
 	w.round.step, w.round.at = stepBackOff, now.Add(delay+w.jitter(delay))
 }
 
-// rise begins the round in which the writer takes a greater term, unless a Quiet writer has to wait for its owner's
-// next request. A new term brings a new lease, and only the owner may ask for a lease: otherwise each failed claim of
-// a standby would keep a hung leader in place (testdata/lease/quiet_rise). Besides, just after a renewal the lease has
-// the most time left for the rise.
+// rise begins the round in which the writer takes a greater term. A Quiet writer, whose lease only its owner's appends
+// and renewals extend, may have to wait for the owner's next request. A new term brings a new lease, and only the owner
+// may ask for a lease: otherwise each failed claim of a standby would keep a hung leader in place
+// (testdata/lease/quiet_rise). Besides, just after a renewal the lease has the most time left for the rise.
 //
 // A writer that has given its lease back never rises: it would outbid its successor (testdata/lease/rise_after_release).
 func (w *Writer) rise(now Time, out *Output) {
@@ -95,14 +97,15 @@ func (w *Writer) renewed(now Time) {
 //  3. The writer needs D or E to rise. If it gave way, or only waited, it would lose its lease (testdata/members/stale_rival).
 //
 // A claim with force can still fence the writer through the old members. A writer that has given its lease back
-// overrules nobody, since it would only delay its successor (testdata/members/release_in_move).
+// overrules no claim, since it would only delay its successor (testdata/members/release_in_move).
 func (w *Writer) mayOverrule(now Time, p *peer) bool {
 	old := w.cfg.Config.Old
 	return w.serving() && !w.mayHaveSuccessor(now) && old != nil && !slices.Contains(old, p.node)
 }
 
 // keepsOldMembers reports whether the writer can outlast claim c during a move, whatever the new members have promised.
-// c has not won yet, since this writer's lease is valid, and cannot win without a majority of the old members.
+// That is so while the writer's lease is valid, and no majority of the old members has refused the writer in favour of
+// c. The valid lease shows that c has not won yet, and c cannot win without such a majority.
 func (w *Writer) keepsOldMembers(now Time, c ClaimID) bool {
 	old := w.cfg.Config.Old
 	return now < w.validUntil && old != nil && !majority(old, func(n NodeID) bool { return w.peer(n).refusedBy == c })

@@ -59,8 +59,9 @@ func AnswerFromCopy(env Envelope, read ReadDone) Envelope {
 	return Envelope{Stream: env.Stream, From: env.To, To: env.From, Msg: a}
 }
 
-// The method proven returns the part of m that can be trusted although its sender is not a member. Entries are kept
-// only if the chain above their gap can check them, and a reported trim is removed.
+// The method proven returns the part of m that can be trusted although it comes from a copy that is set aside, or from
+// a replica that a recovery has left out. Entries are kept only if the chain above their gap can check them, and a
+// reported trim is removed.
 func (r *Replica) proven(m Fetched) Fetched {
 	i := r.gapOf(m.To)
 	if m.Answer != Have || i >= 0 && r.state.Gaps[i].HiChain == 0 && r.backfill.above.none {

@@ -11,8 +11,8 @@ import (
 // surely not applied (I9). A trim frees space, and everything continues. If the owner has to append before it can
 // trim, it sets Propose.UseReserve, and that group is treated like one that is already in flight.
 //
-// If even the entries on their way do not fit, the replica is blocked, and ignores them. It does not report the hole
-// before it has room, or the writer would send them again and again. It still grants the lease.
+// If even the entries on their way do not fit, the replica is blocked, and ignores them. It does not report them as
+// missing until it has room, since the writer would otherwise send them again and again. It still grants the lease.
 
 // Space tells a Replica whether its disk is nearly full.
 type Space struct {

@@ -3,7 +3,8 @@ package replication
 // This file has the writer's side of attempts: see Attempt. The replica's side is in promise.go.
 
 // weighAttempt compares this claim's attempt with that of the claim that has a replica's promise. If this claim is
-// stale, or another role uses the same token, weighAttempt fails the claim and returns false.
+// stale because its program has made a later attempt, or if another role uses the same token, weighAttempt fails the
+// claim and returns false.
 func (w *Writer) weighAttempt(s Status, out *Output) bool {
 	own, other := w.cfg.Holder.Attempt(), s.Holder.Attempt()
 	why := RefusedStale
@@ -22,7 +23,7 @@ func (w *Writer) weighAttempt(s Status, out *Output) bool {
 }
 
 // giveWay ends a claim or a writer whose program has made a later attempt. A report from one replica is enough, since
-// continuing or rising would only disturb the successor.
+// continuing, or taking a greater term, would only disturb the later attempt.
 func (w *Writer) giveWay(m Refused, out *Output) {
 	w.refusal = m
 	w.refusal.Reason = RefusedStale

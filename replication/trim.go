@@ -9,7 +9,7 @@ import (
 // what this replica knows to be committed; the replica then carries out the request step by step.
 type trimming struct {
 	wanted  EntryID    // entries below it are to be dropped; 0 at first
-	early   EntryID    // a request that may have overtaken a delayed commit; 0 if there is none
+	early   EntryID    // a request that may be ahead only because the writer delays telling the commit; 0 if there is none
 	asked   EntryID    // the furthest request; its sender knows the entries below it to be committed
 	seq     uint64     // Seq of the last trim's write
 	waiting []Envelope // Trims to answer when that write is durable
@@ -56,7 +56,8 @@ func (r *Replica) giveUpTrim(now Time, env Envelope, out *Output) {
 	r.trimSynced(out)
 }
 
-// confirm accepts an early request as far as the writer's commit allows, and forgets the rest.
+// confirm accepts the request in the field early as far as the commit of the writer's latest Append allows, and forgets
+// the rest.
 func (t *trimming) confirm(commit EntryID) {
 	t.wanted, t.early = max(t.wanted, min(t.early, commit+1)), 0
 }
@@ -64,8 +65,9 @@ func (t *trimming) confirm(commit EntryID) {
 // maxTrims limits how many Trims wait for one write. The senders of further ones ask again.
 const maxTrims = 16
 
-// answerLater keeps a Trim for trimSynced to answer, unless the replica made the request itself. Default reads wait
-// for these answers, and would repeat a dropped request only after a pause.
+// answerLater keeps a Trim for trimSynced to answer, unless the replica made the request itself. Reads at the default
+// consistency level wait for these answers, until a majority has the trim. If the Trim were dropped, such a read would
+// repeat it only after a pause.
 func (t *trimming) answerLater(env Envelope) {
 	if !env.Claim.IsZero() && len(t.waiting) < maxTrims {
 		t.waiting = append(t.waiting, env)
@@ -133,7 +135,8 @@ func (r *Replica) trimAt(k mark, out *Output) {
 	r.write(Write{State: r.stateCopy(), Below: r.state.First, Intact: intact}, Envelope{}, out)
 }
 
-// firstBasePause is short, because the first question usually finds the other members still busy with the same trim.
+// firstBasePause is the pause before askForBase first repeats its question. It is short, because the first question
+// usually finds the other members still busy with the same trim.
 const firstBasePause = 5 * time.Millisecond
 
 // baseDue is when askForBase has to repeat its question. After the first few questions, askForBase needs no timer,

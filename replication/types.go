@@ -42,8 +42,8 @@ func (t Time) Add(d time.Duration) Time {
 // Sub returns the time from u to t.
 func (t Time) Sub(u Time) time.Duration { return time.Duration(t - u) }
 
-// ClaimID identifies one attempt to become the writer: the node it runs on and a random nonce.
-// The writer keeps it through all its terms.
+// ClaimID identifies one claim by the node that it runs on, and a random nonce. The writer keeps it through all its
+// terms.
 type ClaimID struct {
 	Node  NodeID
 	Nonce uint64

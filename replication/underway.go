@@ -50,8 +50,9 @@ func (w *Writer) underway(now Time, p *peer, out *Output) {
 	if !w.opened() || !p.following || p.refused != 0 {
 		return
 	}
-	// Heartbeats wait behind the entries, so send a renewal. It carries the SentAt of the newest Append, and so
-	// cannot extend a lease that the writer would have let expire (testdata/lease/behind_entries).
+	// Heartbeats wait behind the entries, so send a renewal. The renewal carries the SentAt of the newest Append, not
+	// the present time. So it cannot extend a lease that the writer would have let expire
+	// (testdata/lease/behind_entries).
 	if p.sentAt > max(p.renewed, p.leaseFrom) {
 		p.renewed = p.sentAt
 		w.send(p, Append{Term: w.term, Commit: w.commit, First: w.first, SentAt: p.sentAt}, out)

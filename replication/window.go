@@ -3,8 +3,8 @@ package replication
 import "slices"
 
 // window is the part of a writer's log that is in memory: the entries after base. The base is a committed entry, so a
-// replica whose log ends below it can jump there. There is one exception: while a claim reads the tail, base is the
-// highest entry that is still to be read.
+// replica whose log ends below it can skip ahead to it, and fetch the skipped entries later (gap.go). There is one
+// exception: while a claim reads the tail, base is the highest entry that is still to be read.
 type window struct {
 	base    Position
 	baseAt  int64
@@ -39,7 +39,7 @@ func (w *window) reserve(n int) {
 	}
 }
 
-// push seals e and appends it.
+// push gives e its id, checksum and chain, and appends it.
 func (w *window) push(e Entry) {
 	prev, _ := w.position(w.tail())
 	e.ID = prev.ID + 1
@@ -47,7 +47,7 @@ func (w *window) push(e Entry) {
 	w.items = append(w.items, windowItem{entry: e, end: w.offset(prev.ID) + uint64(e.Size())})
 }
 
-// restore appends an entry that is already sealed.
+// restore appends an entry that already has its id, checksum and chain.
 func (w *window) restore(e Entry) {
 	w.items = append(w.items, windowItem{entry: e, end: w.offset(w.tail()) + uint64(e.Size())})
 }

@@ -4,7 +4,7 @@ package replication
 // is won when a majority has promised it to one claim: no other claim gets it, and every later
 // one gets a greater term. A term that a claim only tries has neither property:
 //
-//  1. w1 serves at term 5, and rises to 7. Only n3 promises that, and w1 dies
+//  1. w1 serves at term 5, and tries to move on to term 7. Only n3 promises that, and w1 dies
 //  2. w2 hears only of n1 and n2, and wins term 6. The next claim wins 7
 
 // WonTerm is the last term that this claim has won and begun; 0 if there is none yet.

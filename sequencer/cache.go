@@ -7,7 +7,7 @@ import "github.com/walle-log/walle/replication"
 type latest struct {
 	version int64
 	entry   replication.EntryID
-	mark    *mark // the last mark that a transaction block has set on the key, or nil
+	mark    *mark // the last temporary lock that a transaction block has set on the key (marks.go), or nil
 	unknown bool  // the key has yet to be looked up, so version and entry mean nothing
 
 	// doubt is nonzero only if the key's newest entry may have been abandoned. entry is then the end of the abandoned
@@ -53,8 +53,9 @@ func (c *cache) get(key []byte) (l *latest, known bool) {
 	return l, known
 }
 
-// keep makes a record stay in the cache until the second turn from now. The record's size does not count towards the
-// cache's limit until the caller calls countKept, because a turn would not free the record.
+// keep makes a record stay in the cache until the second turn from now. It is for the keys of requests that are set
+// aside. A turn would not free such a record, so its size does not count towards the cache's limit until the caller
+// calls countKept.
 func (c *cache) keep(key []byte, l *latest) {
 	c.recent[string(key)] = l
 	c.keptBytes += len(key) + keyOverhead

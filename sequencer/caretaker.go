@@ -12,9 +12,9 @@ import (
 )
 
 // caretaker is the role of a sequencer that exists because of its node's reads: the reads have started the sequencer,
-// or kept it from ending. Without those reads, the first node to append would have become the sequencer, and saved a
-// round trip on each append. So a caretaker hands the stream over to a member that keeps appending while the
-// caretaker's own node does not.
+// or kept it from ending. Without those reads, the first node to append would have become the sequencer, and its
+// appends would need no round trip to another node's sequencer. So a caretaker hands the stream over to a member that
+// keeps appending while the caretaker's own node does not.
 //
 // The successor is an ordinary sequencer, which stays until it has been idle for Config.IdleAfter. So readers and
 // writers cannot move a stream back and forth faster than that.
@@ -82,8 +82,9 @@ func (c *caretaker) examine(node replication.NodeID) {
 	}
 }
 
-// maybeMakeWay releases the claim if there is a successor. It then returns the error with which the pipes end, which
-// directs their senders to the successor. The sequencer's goroutine calls it between two batches.
+// maybeMakeWay releases the claim if there is a successor. It then returns the error with which the pipes are to end.
+// That error names the successor, so that the senders turn to it. The sequencer's goroutine calls it between two
+// batches.
 //
 // Unlike a sequencer that has to stop, a caretaker waits for its appends for as long as they take, so none of them is
 // left in doubt. And it releases the claim before it ends the pipes. Otherwise the successor's claim would be refused,

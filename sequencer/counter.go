@@ -24,8 +24,8 @@ import (
 //  2. A reserves 11 to 20, and hands out 11.
 //  3. B has not heard of that, and hands out 2.
 //
-// What is left of a block is lost when its node stops, or another node takes over without a handover. To keep such
-// gaps in proportion, a sequencer reserves only about as many numbers as its node has already handed out.
+// What is left of a block is lost when its node stops, or another node takes over without a handover. To keep such gaps
+// small compared to the table, a sequencer reserves only about as many numbers as its node has already handed out.
 
 const (
 	// reserveMax is the most numbers that a sequencer reserves beyond those that it was asked for.

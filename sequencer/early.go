@@ -2,12 +2,12 @@ package sequencer
 
 import "slices"
 
-// The answers of a pipe keep their order, so a dry run waits for the appends of all other sessions before it. On a
-// busy stream, a transaction would then wait for two commits: the commit of other sessions' appends at its INSERT, and
-// then its own commit.
+// An INSERT in a transaction is sent as a dry run, which checks the rows but appends nothing. The answers of a pipe
+// keep their order, so a dry run waits for the earlier appends of all other sessions. On a busy stream, a transaction
+// would then wait for two commits: the commit of other sessions' appends at its INSERT, and then its own commit.
 //
-// But a decision about keys without an entry in flight rests only on committed entries, and stays true whatever becomes of
-// the flight. So the sequencer sends a copy of that answer ahead (S13):
+// But a decision about keys without an entry in flight rests only on committed entries, and stays true whatever becomes
+// of the appends in flight. So the sequencer sends a copy of that answer ahead (S13):
 //
 //	requests   1: append a    2: dry run b    3: dry run a
 //	answers                   early 2                         … commit …    1    2    3

@@ -12,8 +12,8 @@ import (
 // leave a gap. Nothing of the request was appended.
 type VersionError struct {
 	Row     int    // the row's index in the request
-	Further int    // the number of the violated further key; 0 for the stream's own key
-	Key     []byte // the key's stored bytes, or the value of the further key
+	Further int    // which of the table's additional unique keys is violated, from 1; 0 for the stream's own key
+	Key     []byte // the key's stored bytes, or the value of that additional key
 	Given   int64
 	Current int64 // the key's version before the request; 0 if the key has no entry
 	Differs bool  // with SkipSame: the existing entry has different data
@@ -49,8 +49,8 @@ func refusal(kind engine.Kind, detail string) *engine.Error {
 	return &engine.Error{Op: "append", Kind: kind, Detail: detail}
 }
 
-// detailNoCatalog is part of the format of pipes. An error in a pipe names no stream, so only this text says that it is
-// the catalog which lacks a majority.
+// detailNoCatalog must not change, because nodes compare it (see LacksCatalog). An error that is sent through a pipe
+// names no stream, so only this text says that it is the catalog which lacks a majority.
 const detailNoCatalog = "The stream's name cannot be checked: a majority of the nodes with the catalog does not answer."
 
 // withoutCatalog adds an explanation to the error of a fresh look-up in the catalog. err may be nil.

@@ -13,9 +13,10 @@ import (
 //  2. The client does not find A's rows in the stream, and appends them as B.
 //  3. The node wakes up, and A is appended too.
 //
-// So a sequencer takes no request long after its deadline (S8). It ends the pipe there instead, cleanly. If the
-// sequencer wrongly thinks that a request is late, the sender just puts the request into the next pipe. So the
-// sequencer may err in that direction, but it must never overlook a request that is late.
+// So a sequencer takes no request long after its deadline (S8). Instead it ends the pipe cleanly at that request, which
+// tells the sender that the request was not taken. If the sequencer wrongly thinks that a request is late, the sender
+// just puts the request into the next pipe. So the sequencer may err in that direction, but it must never overlook a
+// request that is late.
 
 // grace is how long after its deadline a request is still taken. Without the grace, a session with a very short
 // timeout would repeatedly end the pipe that it shares with all other sessions of its node.
@@ -32,9 +33,9 @@ func tooLate() *engine.Error {
 
 // Nodes share no clock, so a deadline is sent as the time since the pipe's origin, a moment that each end notes by
 // its own clock. The sequencer notes its origin before it says ready, and the sender notes its origin after it has
-// heard ready. So the sequencer computes a deadline that is too early, never one that is too late. To allow for clock
-// drift, the sequencer moves deadlines earlier still as the pipe ages. Eventually a request seems late, and a new
-// pipe takes over.
+// heard ready. So the sequencer's origin is the earlier one, and the deadline that it computes may be too early, but
+// never too late. To allow for clock drift, the sequencer moves deadlines earlier still as the pipe ages. Eventually a
+// request seems late, and a new pipe takes over.
 
 // Two clocks are assumed to drift apart by at most 1/driftShare of a pipe's age.
 const driftShare = 1000

@@ -26,7 +26,7 @@ type fetcher struct {
 
 func newFetcher(q *sequencer) *fetcher {
 	f := &fetcher{wake: q.wake, slots: make(chan struct{}, fetchesAtOnce)}
-	f.ctx, f.stop = context.WithCancel(q.service.closing) // under q.ctx, progress would count as a transfer
+	f.ctx, f.stop = context.WithCancel(q.service.closing) // with q.ctx, a look-up would extend all timeouts (transfer.go)
 	return f
 }
 

@@ -94,7 +94,7 @@ func (f *flight) advanceLocked() {
 		case d.appends:
 			return
 		case f.refused:
-		case d.inlet == nil: // the decision stands for the record of a Round, and has no request
+		case d.inlet == nil: // the decision is for an entry that a Dispatcher's Round appends, and has no request
 		case d.refusal != nil:
 			d.inlet.replier.end(d.refusal)
 		case d.aside:

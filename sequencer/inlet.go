@@ -25,7 +25,7 @@ type inlet struct {
 	from      replication.NodeID
 	replier   replier
 	ended     atomic.Bool // the sequencer takes no more requests from this pipe (S2)
-	tickets   uint64      // the last ticket of a request that was set aside; only the sequencer's goroutine uses it
+	tickets   uint64      // how many requests were set aside, which numbers them; only the sequencer's goroutine uses it
 	requests  uint64      // how many requests the pipe has delivered; the sequencer's mutex guards it
 }
 

@@ -16,7 +16,7 @@ import (
 type log struct {
 	sequencer            *sequencer
 	keyField, countField int                 // the indexes of the key and the version in a row
-	further              *keys.Further       // if not nil, it replaces keyField and countField
+	further              *keys.Further       // an additional unique key; if not nil, it replaces keyField and countField
 	first                replication.EntryID // the entries below are trimmed
 	lost                 state.LostRanges
 }
@@ -32,8 +32,8 @@ type visitor func(*replication.Entry, parsed) (done bool)
 
 // walk visits the entries that have one of the key values in list. It begins at the entry given by the parameter from,
 // which must be committed, and moves towards older entries. It stops visiting a value once visit returns true for it.
-// Abandoned entries are skipped. The index only saves time: where the index is missing or damaged, package keys scans
-// the log.
+// It skips the lost entries that an operator has abandoned (lost.go). The index only saves time: where the index is
+// missing or damaged, package keys scans the log.
 func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID, visit visitor) error {
 	if len(list) == 0 || from < l.first {
 		return nil
@@ -220,7 +220,8 @@ func (v *versions) compareBy(
 	}
 	if d := j.delay; d != nil {
 		if c := d.compared; c != nil && c.schema.Equal(stream.Schema) && slices.Equal(c.repeated, repeated) {
-			// The job has blocked its keys since that comparison, so the result still holds.
+			// The job has been set aside since that comparison, and later requests with its keys have had to wait
+			// (S11). So the result still holds.
 			return c.wrong, len(c.rows) > 0, nil
 		}
 		if d.fetching || d.failure != nil {

@@ -14,8 +14,9 @@ import (
 //
 //	entries   … k:7 … | 100 lost | …           the version of k is between 7 and 107
 //
-// A row without a version then gets 108, which was never issued. A row that gives version 8 may be right, and its
-// client has no other way to go on. So that row is appended (S12).
+// A row without a version then gets 108, which was never issued. A row that explicitly gives version 8 may be right,
+// and its client has no other way to go on. So that row is appended, although a lost entry may have had the same
+// version (S12).
 
 // addLost corrects the map found, which holds the latest readable entry of each key. It accounts for the abandoned
 // entries that follow those readable entries. The keys have no entries above horizon.

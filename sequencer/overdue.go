@@ -8,9 +8,10 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// A silent link may come back, and deliver the answers that it has held up. So a sender goes on listening to a pipe that
-// it has left for a detour. The requests of that pipe are in doubt as usual, but one that the log cannot decide does not
-// fail yet. It is overdue until its timeout, or until the old pipe ends:
+// A silent link may come back, and deliver the answers that it has held up. So a sender goes on listening to a pipe
+// that it has left for a detour through a third node (detour.go). The requests of that pipe are in doubt as usual, and
+// the sender searches the log for them. If the log does not show a request's outcome, the request does not fail yet. It
+// is overdue until its timeout, or until the old pipe ends:
 //
 //	the old pipe           the request
 //	has answered it        gets that answer

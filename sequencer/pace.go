@@ -126,7 +126,7 @@ func (r *responder) receive(in *inlet) (message []byte, ok bool) {
 		if time.Since(told) >= advanceEvery && in.sequencer != nil {
 			told = time.Now()
 			in.sequencer.transfer.advance()
-			in.sequencer.stir() // an idle sequencer would let another node take the stream
+			in.sequencer.stir() // keep renewing the lease, or another node could take the stream
 			r.advance()
 		}
 	}

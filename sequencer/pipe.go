@@ -38,7 +38,8 @@ type replier interface {
 	// answer answers the oldest request that has no answer and is not aside. If a.late is set, it answers the request
 	// with that ticket instead.
 	answer(a *answer)
-	// aside says that the oldest request without an answer is set aside, and gives that request the next ticket.
+	// aside says that the oldest request without an answer is set aside, and will be answered out of order. The request
+	// gets the next ticket, a number by which that answer refers to it.
 	aside()
 	// early delivers the answer to a request before the answers to earlier requests. number is the request's position
 	// in the pipe, counted from 1.
@@ -85,7 +86,7 @@ type pipe struct {
 	advanced time.Time // when the sequencer last called advance
 	requests uint64    // how many requests were sent
 	tickets  uint64    // how many requests were set aside
-	answered bool      // the pipe has answered a request other than a barrier
+	answered bool      // the pipe has answered a request other than the barrier of doubt.go
 
 	seen replication.EntryID // the highest answer.seen so far
 
@@ -224,7 +225,8 @@ func (p *pipe) silence() (silence time.Duration, ok bool) {
 }
 
 // abandoned reports whether all requests in the pipe have timed out. The sender then loses nothing by giving the pipe
-// up, and should do so, because the pipe's other end may have closed unnoticed, although its node still answers.
+// up. It should do so even if the sequencer's node still answers, because the pipe's other end may have closed
+// unnoticed.
 func (p *pipe) abandoned() bool {
 	d := p.sender
 	d.mu.Lock()

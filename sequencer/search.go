@@ -18,7 +18,7 @@ type search struct {
 	*Config
 	stream replication.StreamID
 	broken *pipe // the pipe that carried the requests; its field recovered identifies the history
-	next   *pipe // the pipe that has answered the barrier
+	next   *pipe // the new pipe, whose first answer has said where the log ends
 }
 
 // findings holds the result of a search.

@@ -17,8 +17,9 @@ import (
 // batches.
 //
 // A request starts in waiting. It moves to sent when it enters the pipe, and usually leaves from there with its
-// answer. If the sequencer sets the request aside, it moves to aside. If the pipe breaks, it moves to doubt, and
-// perhaps from there to overdue. If the sequencer turns out not to have taken the request, it returns to waiting.
+// answer. If the sequencer sets the request aside, it moves to aside. If the pipe breaks, it moves to doubt, where the
+// log is searched for it (doubt.go). From there it may move to overdue, to wait for a late answer (overdue.go). If the
+// sequencer turns out not to have taken the request, it returns to waiting.
 //
 // While a pipe is ready, the goroutine of a session puts its request into the pipe directly. The sender's own
 // goroutine only opens pipes and watches them (route.go).

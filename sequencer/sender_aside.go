@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// asideRequests are the requests of a pipe that its sequencer has set aside. The sender's mutex guards them.
+// asideRequests are the requests of a pipe that its sequencer has set aside, because they wait for the archive or for
+// another transaction. The sender's mutex guards them.
 //
-// These requests have their own limit in bytes. Otherwise a bulk load of archived keys would use up the sender's
-// limit, and block the other sessions.
+// These requests have their own limit in bytes. Otherwise a bulk load whose keys have to be looked up in the archive
+// would use up the sender's limit, and block the other sessions.
 type asideRequests struct {
 	byTicket map[uint64]*request
 	sessions map[*Session]int // the number of requests that each session has aside

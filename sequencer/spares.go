@@ -7,7 +7,7 @@ import (
 
 // spares lends slices to the sequencers and pipes of all streams. If each sequencer and pipe reused a slice of its
 // own, each of thousands of streams would keep the largest slice that it has ever needed. The garbage collector frees
-// the spare slices that nobody uses.
+// the spare slices that stay unused.
 type spares[T any] struct{ pool sync.Pool }
 
 var (

@@ -34,7 +34,7 @@ type recognizer struct {
 	groups     map[*request][]Result // the groups that equal each request
 
 	group      Result     // the group being read; zero between two groups
-	candidates []*request // the requests whose first rows equal the entries of group
+	candidates []*request // the requests whose leading rows equal the entries of group so far
 }
 
 func newRecognizer(schema *state.Schema) *recognizer {

@@ -23,7 +23,8 @@ type clockKeeper struct {
 	running sync.WaitGroup
 }
 
-// openClock starts the node's clock. The peers must be known by then, or the node would count as a majority by itself.
+// openClock starts the node's clock. The clock follows the majority of the nodes, so the peers must be known by then.
+// Otherwise the node would count as a majority by itself.
 func (s *server) openClock(context.Context) error {
 	machine, err := node.NewSystemClock()
 	if err != nil {

@@ -210,7 +210,7 @@ func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer,
 			}
 			if answer.Node.Name != m.Name {
 				misled = fmt.Errorf("--cluster says that %s is at %s, but the node there is %s", m.Name, m.Addr, answer.Node.Name)
-				// That node may belong to another cluster, which would let this one join.
+				// Do not ask that node to let this one join: it may belong to another cluster, and would agree.
 				seeds = slices.DeleteFunc(seeds, func(addr string) bool { return addr == m.Addr })
 				continue
 			}

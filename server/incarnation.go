@@ -86,7 +86,8 @@ func (s *server) incarnate(context.Context) error {
 	return in.save(metaPast, in.past)
 }
 
-// disown stores a peer's refusal of this incarnation, and stops the node. The network has already cut the node off.
+// disown is called when a peer has found that this node's data directory is a clone or was rolled back. It stores the
+// refusal, and stops the node. The network has already cut the node off.
 func (s *server) disown(r *grpcnet.Refusal) {
 	refused := past{Lineage: s.incarnations.past.Lineage, Refused: r.Error(), Seen: r.Seen}
 	if err := s.incarnations.save(metaPast, refused); err != nil {

@@ -15,8 +15,8 @@ import (
 )
 
 // servePreStop answers as soon as this node can stop without costing a stream its majority. If the time in the
-// request's parameter "timeout" passes first, it answers with status 503. Kubernetes delays SIGTERM until then, which
-// holds up a rollout that would stop this node while another is down.
+// request's parameter "timeout" passes first, it answers with status 503. Kubernetes delays SIGTERM until the answer
+// arrives. That holds up a rollout that would stop this node while another is down.
 func (s *server) servePreStop(w http.ResponseWriter, r *http.Request) {
 	timeout, err := time.ParseDuration(r.URL.Query().Get("timeout"))
 	switch {

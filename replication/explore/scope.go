@@ -10,7 +10,8 @@ import (
 // Free is a bound without a limit.
 const Free = -1
 
-// Scope describes a world and what may happen in it.
+// Scope bounds one search: it says which replicas and claims exist, and what may happen to them. A world is one state
+// of all of them, together with the messages that are under way.
 type Scope struct {
 	Name     string
 	Replicas int
@@ -28,8 +29,8 @@ type Scope struct {
 	Bounds
 }
 
-// ServedClaim describes a claim that was served and appended the first of its groups. If the claim is allowed to
-// release its lease, it has done so before the next claim begins.
+// ServedClaim describes a claim that has succeeded before the search begins, and has appended its first len(Reach)
+// groups. If the claim is allowed to release its lease, it has done so before the next claim begins.
 type ServedClaim struct {
 	Served []int   // the replicas that served it, from 1
 	Reach  [][]int // for each group, the replicas that it reached
@@ -49,8 +50,8 @@ type Claim struct {
 
 func (c Claim) attempt() replication.Attempt { return replication.Attempt{Number: c.Attempt} }
 
-// Rivals says what happens to the present writers when a claim begins. Their messages are still
-// under way.
+// Rivals says what happens to the earlier claims when another claim begins. In each case, the messages that they have
+// sent stay under way.
 type Rivals int
 
 const (
@@ -81,7 +82,7 @@ type Bounds struct {
 	Ticks   int // the shared clock moves; never Free
 }
 
-// fault numbers the bounds.
+// fault is a kind of fault. Each kind has a field in Bounds.
 type fault int
 
 const (

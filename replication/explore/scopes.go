@@ -50,8 +50,8 @@ func Default() []Scope {
 		shared("turn given up", 2, Bounds{Ticks: 1}, releases(force()), quits(wait)).
 			replicas(1).after(ServedClaim{Served: []int{1}}),
 
-		// These are deep scopes with fewer replicas or faults. A deep search that stops early sees only short
-		// sequences of actions.
+		// The following are scopes of Deep, with fewer replicas or faults so that they can be exhausted. The search is
+		// breadth-first, so one that stops early sees only short sequences of actions.
 		own("measure of a pair", Bounds{Timers: 1}, force(1), force()).with(Dead).replicas(2).after(ServedClaim{pair, [][]int{{1}}}),
 		own("group of a pair", Bounds{Crashes: 1}, force(2), force()).with(Dead).replicas(2).after(ServedClaim{Served: pair}),
 		own("crash of a pair", Bounds{Crashes: 1}, force(1), force()).with(Dead).replicas(2),

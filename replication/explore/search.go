@@ -15,8 +15,8 @@ type Options struct {
 	Cores  int // number of worlds handled at one time; at least one
 	Memory int // limit for the memory of worlds, in bytes; 0 for none
 	Worlds int // largest number of worlds; 0 for any
-	// Progress is called about every million worlds, from any goroutine. When it returns false
-	// the search ends.
+	// Progress is called after each block of at most blockWorlds worlds, from any goroutine. When it returns false the
+	// search ends.
 	Progress func(Progress) bool
 }
 
@@ -118,7 +118,7 @@ func (h *search) run() *Result {
 	return h.result()
 }
 
-// follow visits the successors of the worlds of a level.
+// follow visits the successors of a level, which is all worlds of one depth. It returns the next level.
 func (h *search) follow(level []block) []block {
 	cores := max(1, h.options.Cores)
 	next := make([][]block, cores)
@@ -156,7 +156,8 @@ func (h *search) progress() Progress {
 	return Progress{Depth: h.depth, Worlds: h.trail.len(), Tried: h.tried.Load(), Ahead: h.ahead}
 }
 
-// bytes is about the memory of the search. It leaves out the levels, which are small.
+// bytes estimates the memory that the search uses. It leaves out the worlds of the current and the next depth, which
+// take little.
 func (h *search) bytes() int { return h.visited.bytes() + h.trail.bytes() }
 
 func (h *search) stop(why string) {

@@ -66,8 +66,8 @@ func (v *visited) add(print uint64, net []uint32, depth uint8) bool {
 	return true
 }
 
-// superseded reports whether a world with more messages was found since, no farther from the
-// first world than this one.
+// superseded reports whether the set has another world that equals the given one, except that it has additional
+// messages under way. That world must be at the same depth or a smaller one. The given world then need not be followed.
 func (v *visited) superseded(print uint64, net []uint32, depth uint8) bool {
 	s := v.shard(print)
 	s.mu.Lock()

@@ -11,12 +11,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// world is one state of everything, as the numbers of its parts:
+// world is one state of the whole system. The explorer stores each distinct part once, in a table, and a world lists
+// the indexes of its parts:
 //
 //	node …  claim …  record  spent …  message …
 //
-// A claim is the number of its part plus 1, or 0 before it begins. spent counts faults, four to
-// a word. The messages under way are in ascending order.
+// The word of a claim is its index plus 1, or 0 before the claim begins. The words of spent count the faults so far,
+// with one byte for each kind. The messages under way are in ascending order.
 type world []uint32
 
 // explorer holds a scope, and all parts of its worlds found so far.
@@ -28,7 +29,7 @@ type explorer struct {
 	claimAt, recordAt, spentAt, netAt int   // where these begin in a world
 	twin                              []int // for each claim: the claim that must begin before it, or -1
 
-	renumbers bool // all counters of replicas are known
+	renumbers bool // see countersKnown
 
 	nodes    table[nodePart]
 	claims   table[claimPart]
@@ -137,9 +138,8 @@ func (x *explorer) fingerprint(w world, scratch []byte) (uint64, []byte) {
 	return xxhash.Sum64(scratch), scratch
 }
 
-// within reports whether everything that can happen in w can also happen in v. So they may
-// differ only in messages that are under way in v but not in w, and in faults that have
-// happened in w.
+// within reports whether everything that can happen in w can also happen in v. The world w must be a successor of v.
+// The two may then differ only in that w has fewer messages under way, and has spent more faults.
 func (x *explorer) within(w, v world) bool {
 	if !slices.Equal(w[:x.spentAt], v[:x.spentAt]) {
 		return false

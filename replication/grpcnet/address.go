@@ -12,8 +12,8 @@ import (
 type address struct {
 	addr string // host:port
 	// The field source is the IP address from which the peer has connected, with the port of addr. It is "" if the
-	// peer has not connected. It is dialled if the host name in addr does not resolve. That happens because a node
-	// that listens on all addresses announces its machine's name, which other nodes may not know.
+	// peer has not connected. It is dialled if the host name in addr does not resolve. The name may not resolve because
+	// a node that listens on all addresses announces its machine's name, which other nodes may not know.
 	source string
 	own    bool // addr is from the peer's handshake
 }

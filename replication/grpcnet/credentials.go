@@ -106,7 +106,8 @@ type watchedConn struct {
 }
 
 func (c *nodeCredentials) watch(conn *gathered) net.Conn {
-	// Closing TLS itself would first write an alert, which the other node need not read.
+	// Close the connection below TLS. Closing the TLS connection would first write an alert, and that write could block
+	// if the other node does not read.
 	cutOff := func(error) { conn.below.Close() }
 	return &watchedConn{Conn: conn, stop: c.certs.Watch(conn.ConnectionState().PeerCertificates, certs.Node, cutOff)}
 }

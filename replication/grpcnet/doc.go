@@ -14,8 +14,8 @@
 // The node with the smaller id dials. If a lane stays down, the other node dials too, since it may have moved to a
 // new address. A new stream replaces the previous one, so each lane has only one. Calls, scans and pipes each use a
 // further connection, which the calling node dials when it needs it (kept.go). A connected peer can be reached even
-// while its host name resolves to a stale address (dial.go). So can a peer that a third node is connected to
-// (referral.go).
+// while its host name resolves to a stale address (dial.go). If only a third node is connected to the peer, that node
+// supplies the address (referral.go).
 //
 //	Send -> queue (bounded) -> writer goroutine -> frame -> stream -> reader -> Deliver
 //
@@ -35,9 +35,10 @@
 // Hello, for nodes that form a cluster, needs no handshake. The handshake also has the
 // address that the node announces, and the other side uses that from then on.
 //
-// A copy of a data directory has the identity of the original. So the handshake also carries the node's lineage, and
-// what the node has seen of the other side (package incarnation). A node that learns that it is such a copy
-// withdraws, which means that it closes all its lanes for good: see witness.go.
+// A copy of a data directory has the identity of the original. To detect a copy, the handshake also carries the node's
+// lineage, which lists the recent starts of its data directory (package incarnation). It also names the newest start
+// that the node has seen of the other side. A node that learns that it is a copy withdraws, which means that it closes
+// all its lanes for good: see witness.go.
 //
 // # Where to start
 //

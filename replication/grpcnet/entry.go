@@ -25,15 +25,15 @@ const (
 	maxEntryOverhead = 60 // the maximum size of an entry on the wire, without its data
 )
 
-// cursor is the entry before the next one on the wire.
+// cursor holds the fields of the previous entry on the wire, relative to which the next entry is encoded.
 type cursor struct {
 	id   replication.EntryID
 	term replication.Term
 	at   int64
 }
 
-// write writes e and moves to it. It does not change e, because other lanes may write the same
-// entry at the same time.
+// write encodes e, and moves the cursor to e. It does not change e, because other lanes may write the same entry at the
+// same time.
 func (p *cursor) write(c *coder, e *replication.Entry) {
 	flags := p.flags(e)
 	octet(c, &flags)
@@ -54,7 +54,7 @@ func (p *cursor) write(c *coder, e *replication.Entry) {
 	*p = cursor{id: e.ID, term: e.Term, at: e.AppendedAt}
 }
 
-// read reads e and moves to it.
+// read decodes the next entry into e, and moves the cursor to e.
 func (p *cursor) read(c *coder, e *replication.Entry) {
 	var flags uint8
 	octet(c, &flags)

@@ -22,15 +22,15 @@ type Hello struct {
 	// Nodes, in an answer, lists the connected nodes. In an answer to Join it lists all nodes, since Members may have
 	// left.
 	Nodes   []Peer `json:",omitempty"`
-	Expects string `json:",omitempty"` // the name of the node that the asking one knows at this address, if any
+	Expects string `json:",omitempty"` // the name of the node that the sender expects at this address, if any
 
 	Ask     bool      `json:",omitempty"` // the node is of another cluster, and wants to know the nodes of this one
 	Serving []Service `json:",omitempty"` // the answer to Ask: the nodes that take clients of other clusters
 
 	// The Net itself fills in and checks the remaining fields, between nodes of the same cluster.
 	Incarnation incarnation.Incarnation `json:",omitzero"`  // the asking node's incarnation
-	Seen        Sightings               `json:",omitempty"` // what the answering node has seen
-	// Another process with the asking node's identity is connected.
+	Seen        Sightings               `json:",omitempty"` // the answering node's record of the other nodes
+	// Twin says that another process with the asking node's identity is connected to the answering node.
 	Twin bool `json:",omitempty"`
 }
 

@@ -152,8 +152,8 @@ func (p *peer) linked(remote string) {
 }
 
 // unlinked notes that the live lane has ended. If the lane was silent, the other connections are closed too. The peer
-// may have moved. And even if the network has recovered, TCP's back-off could keep them silent for as long as the
-// outage has lasted.
+// may have moved. And even if the network has recovered, TCP's back-off could keep those connections silent for as long
+// again as the outage has lasted.
 func (p *peer) unlinked(silent bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -3,7 +3,9 @@
 //
 // Every start of a data directory is an incarnation. The directory stores a list of its newest incarnations, which is
 // its lineage. Its mark is a counter that rises with each sync. Other nodes remember the newest incarnation that they
-// have seen, and its mark. A node continues its own past if its lineage covers what they remember:
+// have seen, and its mark. They accept a node only if its lineage covers what they remember, that is, if it includes
+// that incarnation up to that mark. In this example, an incarnation is written as its number and a letter for its
+// nonce:
 //
 //	the node                 1a ── 2b ── 3c ──── 4d     a peer remembers 3c at mark 70
 //	                                       ends at 90
@@ -11,7 +13,7 @@
 //	copied while running     1a ── 2b ── 3c ─ 4w            its 3c ends before 70
 //	                                       ends at 50
 //
-// A counter alone would not do, since a copy catches up with it by restarting.
+// Counting the starts would not be enough without the nonces, since a copy could reach any count by restarting.
 //
 // The package has no I/O, clock or randomness. The caller must make a lineage durable before any other node hears of
 // it.
@@ -62,7 +64,7 @@ func (l Lineage) Current() Incarnation {
 	return l[len(l)-1]
 }
 
-// Next returns the lineage after a start that has found the directory at a mark.
+// Next returns the lineage for a new start. The parameter found is the directory's mark at that start.
 func (l Lineage) Next(found Mark, random uint64) Lineage {
 	next := slices.Clone(l[max(0, len(l)+1-Longest):])
 	if len(next) > 0 {

@@ -32,9 +32,10 @@ func (s *shard) admit(r *replica, m replication.Message) {
 	s.node.disk.written.add(d.bytes) // brings the next check forward
 }
 
-// isVital reports whether the entries of m may use the last free space of the disk: see demand. If a stream uses the
-// reserve, all its entries may use that space. For other streams, only a small message may use it, and only if it
-// carries entries of an earlier term that a claim restores, or a single entry that replaces a damaged one.
+// isVital reports whether the entries of m may use the last free space of the disk: see demand. If a stream may use the
+// disk's reserve (Node.UseReserve), all its entries may use that space. For other streams, only a small message may use
+// it, and only if it carries entries of an earlier term that a claim restores, or a single entry that replaces a
+// damaged one.
 func (n *Node) isVital(stream replication.StreamID, m replication.Message) bool {
 	old := false
 	switch m := m.(type) {

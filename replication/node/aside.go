@@ -6,21 +6,22 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Copy is a replica that is set aside. It stays on the disk and never changes. It has no state machine, so it
-// promises and acknowledges nothing. But other replicas can still fetch its entries (replication.Sources).
+// Copy is a replica that is set aside, which means that it no longer takes part in its stream. It stays on the disk and
+// never changes. It has no state machine, so it promises and acknowledges nothing. But other replicas can still fetch
+// its entries (replication.Sources).
 //
-// A copy that a recovery has frozen stays set aside after a restart. Any other copy that is stored under its stream's
-// id runs as a replica again after a restart, until the node has read the catalog. That is safe, as it is for the
-// replica of a node that was down: either the copy has missed no recovery, or it is void and no other copy depends on
-// it.
+// A copy that a recovery has frozen (see Freeze) stays set aside after a restart. Any other copy that is stored under
+// its stream's id runs as a replica again after a restart, until the node has read the catalog. That is safe, as it is
+// for the replica of a node that was down: either the copy has missed no recovery, or it is void and no other copy
+// depends on it.
 type Copy struct {
 	// Key is the id under which the storage keeps the copy. That is its stream's id, until MoveVoid has moved it.
 	Key    replication.StreamID
 	Log    replication.Loaded
 	Damage error // why it cannot be loaded; Log is zero then
 	// Void says that the stream has continued without this copy after the loss of a majority. The copy's entries and
-	// promises may contradict those of the members, so it never becomes a replica again. A tail is void too: see
-	// IsTail.
+	// promises may contradict those of the members, so it never becomes a replica again. A copy of entries that were
+	// cut off the end of a replica is void too: see IsTail.
 	Void bool
 
 	// The field unreadable is 0, unless an attempt to duplicate this copy could not read a batch. It is then the first
@@ -94,8 +95,8 @@ func (n *Node) removeCopy(key replication.StreamID) bool {
 func (n *Node) SetAside(stream replication.StreamID) error { return n.setAside(stream, false, always) }
 
 // Freeze sets the replica of a stream aside for a recovery, and records that durably. It also freezes a copy that is
-// already set aside. Without the durable record, the copy would run again after a restart, unaware of the recovery,
-// and would accept entries and trims from void replicas.
+// already set aside. Without the durable record, the copy would run again after a restart, unaware of the recovery. It
+// would then accept entries and trims from the replicas that the recovery has left out.
 func (n *Node) Freeze(stream replication.StreamID) error {
 	if err := n.SetAside(stream); err != nil {
 		return err

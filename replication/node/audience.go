@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// audiencePeriod is how long a replica must have had no reader before its writer may delay commits.
+// audiencePeriod is how long a replica must have had no reader before its writer may delay telling it of commits.
 const audiencePeriod = time.Second
 
 // audience tracks whether a replica has readers: see replication.Readers. Progress.mu guards it.

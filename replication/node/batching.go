@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// batching makes rounds larger. Before a round, the owner yields the processor, so that other goroutines can add to
-// its inbox.
+// batching makes each round of a shard handle more appends. Before a round, the goroutine that owns the shard yields
+// the processor, so that other goroutines can add to the shard's inbox.
 //
 // That is needed because a session that appends wakes the owner, and Go runs the most recently woken goroutine first.
 // So the owner would run before the other sessions whose clients have sent something. Each append would then get a

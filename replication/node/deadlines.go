@@ -10,7 +10,7 @@ import "github.com/walle-log/walle/replication"
 type deadlines struct{ heap []deadline }
 
 // heapChildren makes the heap half as deep as a binary one. Each level that a deadline moves through costs a write to
-// another slot, and with thousands of streams that slot is not in the processor's caches.
+// the index in another machine's slot. With thousands of streams, that slot is not in the processor's caches.
 const heapChildren = 4
 
 // deadline holds the time next to the slot, so that comparing thousands of deadlines does not

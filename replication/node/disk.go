@@ -169,8 +169,8 @@ func (a *applier) apply(b *batch, jobs []diskJob, bytes int) error {
 	return nil
 }
 
-// store passes the writes of a batch to the storage. If the first job cuts off entries in doubt, store adds writes
-// that save a copy of them.
+// store passes the writes of a batch to the storage. If the first job truncates entries that may be committed
+// (replication.Write.InDoubt), store adds writes that save a copy of them.
 func (a *applier) store(first *diskJob, sync bool) (Pending, error) {
 	cut := &first.write
 	if cut.InDoubt == 0 {
@@ -225,8 +225,8 @@ func (d *disk) sync(b *batch) {
 	d.report(b)
 }
 
-// report tells the shards that b is durable. This goroutine may then have to run a shard's round, so it first lets
-// the next batch's goroutine continue.
+// report tells the shards that b is durable. This goroutine may then run a shard's round itself (see shard.attend). It
+// closes b.reported before that, so that the round does not delay the next batch.
 func (d *disk) report(b *batch) {
 	unattended := make([]*shard, 0, 8)
 	for i, s := range d.shards {

@@ -87,8 +87,9 @@ func (q *diskQueue) offerLocked() {
 }
 
 // batchOf returns how many of the first jobs form the next batch, and the size of their entries. A batch ends once its
-// size reaches the limit. It also ends before a write that cuts off entries in doubt, because the earlier writes may
-// contain those entries. A drop is a batch by itself. So is a write above the limit, as Space.Journal assumes.
+// size reaches the limit. It also ends before a write with InDoubt set. The entries that such a write cuts off are read
+// from the storage and copied (tail.go), so all earlier writes must have been applied. A drop is a batch by itself. A
+// write above the limit shares its batch with no other entries, as Space.Journal assumes.
 func batchOf(jobs []diskJob, limit int) (n, bytes int) {
 	if jobs[0].drop != nil {
 		return 1, 0

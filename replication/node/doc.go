@@ -31,13 +31,12 @@
 //
 // In 2, a thousand appends that arrived since the last round become one message to each
 // peer, and in 4 one Write. Before a round the owner lets other goroutines run, as long
-// as that is cheap, so that more appends arrive (batching.go). While many sessions append,
-// new appends wait in 1 until the latest has passed 8, or only 6 if the majority is far away. They
-// also wait for the sessions that append again as soon as they have passed 9 (pacing.go). In 5
-// one goroutine applies the writes of all shards as one batch. In 6 it waits until the batch is
-// durable, while another one may apply the next. The slower the disk, the
-// larger the batches; no write waits in 5 to make a batch larger. In 8 all appends that a
-// majority has reached are answered together.
+// as that is cheap, so that more appends arrive (batching.go). While many sessions append, new appends wait in step 1
+// until the last append in flight has passed step 8, or only step 6 if the majority is far away. They also wait for
+// those sessions that append again as soon as they get their answer in step 9 (pacing.go). In 5 one goroutine applies
+// the writes of all shards as one batch. In 6 it waits until the batch is durable, while another one may apply the
+// next. The slower the disk, the larger the batches; no write waits in 5 to make a batch larger. In 8 all appends that
+// a majority has reached are answered together.
 //
 // A few reader goroutines do the reads that machines ask for. Reads for back-fill have a goroutine of their own. It
 // pauses while writes on this node are slow, because appends need the processors and the disk more. Readers of
@@ -73,8 +72,8 @@
 // goroutines can wake one. Avoid adding handovers to the path above. On an idle node, the goroutine that reads a link
 // also does steps 4 and 8, and one disk goroutine does steps 5 to 7.
 //
-// All replicas get an append at once. Sending the third one its entries later, in larger
-// batches, would save work but leave fewer copies.
+// All replicas get an append at once. Sending the third replica its entries later, in larger batches, would save work
+// but leave fewer copies.
 //
 // To test it: go test ./replication/node
 package node

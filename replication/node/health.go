@@ -123,7 +123,8 @@ func (n *Node) Synced(ctx context.Context) bool {
 }
 
 // onSchedule reports whether the sync under way has taken less than twice as long as the last one. Without this
-// allowance, a slow disk would seem to hang. If all disks were slow, a load balancer would then close every session.
+// allowance, a slow disk would seem to hang, and its node would not count as ready. If all disks were slow, a load
+// balancer would then close every session.
 func (t SyncTimes) onSchedule() bool {
 	return t.Oldest < 2*t.Last && max(t.Oldest, t.Last) < maxSlowWait
 }

@@ -10,7 +10,8 @@ import (
 // Host, SetAside, Freeze, SetVoid, MoveVoid, Keep, RaiseTo and Delete change what this node has of a stream. For one
 // stream, only one of them may run at a time.
 
-// ErrOccupied means that a void copy is stored where the replica would be. MoveVoid makes room.
+// ErrOccupied means that a void copy (see Copy.Void) is stored under the key that the replica needs. MoveVoid makes
+// room.
 var ErrOccupied = errors.New("a void copy is in the place of the replica")
 
 // Host makes a replica of a stream on this node, unless the node already has one. A copy that was set aside, and is

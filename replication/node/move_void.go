@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A node with a void copy may become a member again, and its new replica then needs the key under which the copy is
-// stored. So the copy moves to another key: its stream's id with a number in the highest byte, which is 0 in every
-// real stream id. That number is called the copy's place.
+// A void copy is a former replica that its stream has left behind in a recovery. Its node may become a member again,
+// and the new replica then needs the key under which the copy is stored. So the copy moves to another key: its stream's
+// id with a number in the highest byte, which is 0 in every real stream id. That number is called the copy's place.
 
 const (
 	placeShift = 56
@@ -78,8 +78,8 @@ func (n *Node) obstacle(c Copy, size uint64) error {
 }
 
 // placeFor returns a key for a duplicate of c. If an earlier attempt to move c has left a listed copy, placeFor
-// returns that copy's key, and otherwise a free key. A copy with a different base is not such a leftover: Keep saved
-// it for the entries that c has given up since.
+// returns that copy's key, and otherwise a free key. A copy that begins at another entry than c is not such a leftover:
+// Keep has saved it, and it has entries that c has dropped since.
 func (n *Node) placeFor(lowest replication.StreamID, c Copy) (key replication.StreamID, listed bool, err error) {
 	taken := make(map[replication.StreamID]bool)
 	for _, o := range n.Aside(c.Key) {

@@ -22,8 +22,8 @@ const (
 	// baselineBatches is roughly how many batches it takes for the baseline to forget one quick batch. This
 	// distinguishes a busy disk, which still has some quick batches, from a slow disk, which has none.
 	baselineBatches = 1 << 14
-	// A pause is pauseFactor times as long as the excess. It is limited to maxPause, because other nodes wait only a
-	// second before they ask another member.
+	// A pause is pauseFactor times as long as the excess. It is limited to maxPause, because a node that fetches
+	// entries from this one waits only a second before it asks another member.
 	pauseFactor = 10
 	maxPause    = 250 * time.Millisecond
 	// pressureMaxAge is how long the last batch counts.

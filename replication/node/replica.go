@@ -22,7 +22,7 @@ type replica struct {
 	gaps  []replication.Gap
 	later []writtenState
 
-	audienceAt replication.Time // when the period of its audience ends
+	audienceAt replication.Time // when to check next whether the replica still has readers
 	nearnessAt replication.Time // when the machine is next told the Nearness
 	blockedBy  demand           // the write that did not fit on the disk, if any: see admit
 

@@ -16,7 +16,7 @@ type Space struct {
 
 	// The remaining fields are not sent to other nodes.
 	Owed    uint64 // the part of Free that the flush of applied writes will take
-	Lent    uint64 // the part of Free that belongs to the storage's ballast, while that is missing
+	Lent    uint64 // the part of Free that the storage needs to write its deleted ballast file again
 	Journal uint64 // how many bytes of a write fit into space that the journal already has
 	// Cramped says that the storage cannot free the space of replaced data, because the disk has no room for the
 	// compactions.
@@ -46,8 +46,8 @@ func (r Room) String() string {
 }
 
 // UseReserve lets this node's replica of a stream take entries until the free space has fallen to RoomNone. The
-// permission lasts until the replica is deleted. That is for streams whose small entries allow space to be freed. The
-// system stream always uses the reserve, because DROP STREAM is such an entry.
+// permission lasts until the replica is deleted. It is meant for streams whose small entries allow space to be freed.
+// The system stream always uses the reserve, because DROP STREAM is such an entry.
 func (n *Node) UseReserve(stream replication.StreamID) {
 	if _, known := n.reserveUsers.LoadOrStore(stream, true); known {
 		return

@@ -34,7 +34,8 @@ type demand struct {
 func (s Space) cost(bytes int) int64 { return int64(bytes) + max(0, int64(bytes)-int64(s.Journal)) }
 
 // usable returns how many bytes of the disk are available to a write like d. Ordinary entries must leave room for the
-// ballast, plus 1.5 times the free space at which RoomNone begins. So they never keep the catalog from changing.
+// ballast, a file that the storage deletes when the disk is full. They must also leave 1.5 times the free space at
+// which RoomNone begins. The catalog takes entries until RoomNone, so ordinary entries never keep it from changing.
 func (s Space) usable(d demand) int64 {
 	free := int64(s.Free) - int64(s.Owed)
 	if d.vital {

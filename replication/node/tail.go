@@ -9,8 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// A write may cut entries in doubt off a replica (replication.Write.InDoubt). They become a void copy in the same batch,
-// so after a crash they are in exactly one of the two places.
+// Entries at the end of a log are in doubt if the other logs have forgotten the terms that would show whether they are
+// committed. A write may cut such entries off a replica (replication.Write.InDoubt). The same batch saves them as a
+// void Copy, so after a crash they are either in the replica or in the copy.
 //
 // Making the copy delays other streams about as long as the append of a large group does, because the entries above a
 // replica's commit are at most what one writer had in flight.
@@ -54,7 +55,8 @@ func (n *Node) readTail(cut *replication.Write) (runs []replication.ReadDone, er
 			continue
 		}
 		low := run.Entries[0].ID
-		// A group that continues above the entries in doubt was never committed (I7). A scrub would report half of it.
+		// A group that continues above the entries in doubt was never committed (I7). Leave out its first entries, or a
+		// scrub would report the copy for ending inside a group.
 		for to == cut.InDoubt && len(run.Entries) > 0 && !run.Entries[len(run.Entries)-1].GroupEnd {
 			run.Entries = run.Entries[:len(run.Entries)-1]
 		}

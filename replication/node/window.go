@@ -12,16 +12,14 @@ const (
 	// need besides their data.
 	groupOverhead = 256
 	entryOverhead = 128
-	// ownShare is the fraction of the window that a writer can use however much the other writers hold: 32 KiB of 16
-	// MiB.
+	// A writer can always use 1/ownShare of the window, however much the other writers hold: 32 KiB of 16 MiB.
 	ownShare = 512
-	// leastShare is the fraction of the window that each writer keeps however much room it gives up to other writers:
-	// 512 KiB of 16 MiB.
+	// Yielding (see window) never lowers a writer's limit below 1/leastShare of the window: 512 KiB of 16 MiB.
 	leastShare = 32
 	// The constant regain is how many bytes have to be committed before the writers get back one byte that they have
 	// yielded.
 	regain = 8
-	// stuckWindows is how many windows the stuck writers may hold together before further ones are shed.
+	// stuckWindows limits the bytes that writers without a majority may hold together, as a multiple of the window.
 	stuckWindows = 4
 )
 
@@ -40,8 +38,8 @@ const (
 // its entries.
 //
 // When the disk is the bottleneck, the bytes that a bulk writer has in flight only queue up there, ahead of the
-// appends of other streams. So bulk writers yield: each lone small append that meets such a queue halves what a
-// writer may have in flight.
+// appends of other streams. So bulk writers yield. When a writer with nothing in flight makes a small append while
+// writes queue for the disk, the limit for each writer is halved.
 type window struct {
 	limit     int64
 	congested func() bool // reports whether writes queue for the disk

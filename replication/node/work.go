@@ -41,7 +41,8 @@ type givenUp struct {
 const (
 	// retryWithin is how soon a claim must follow one that was given up to count as its retry.
 	retryWithin = 5 * time.Second
-	// longestHoldOff is longer than any hold-off that follows a mere promise. So a longer wait must be for a lease.
+	// longestHoldOff exceeds the time for which a replica keeps other claims away after a promise. So a claim that has
+	// to wait longer is waiting for a lease.
 	longestHoldOff = time.Second
 )
 
@@ -135,8 +136,9 @@ func (k *writerWork) stepped(m *replication.Writer) {
 }
 
 // heard takes note of a replica's status while this writer's claim, whose id is the parameter self, does not serve
-// yet. A standby behind a serving writer has nothing to do, so its idle time restarts. Behind another claim that does
-// not serve either, the idle time only pauses. Otherwise two claims that fail in turn would both look like standbys.
+// yet. A claim that waits behind a serving writer is a standby. It has nothing to do, so its idle time restarts. Behind
+// another claim that does not serve either, the idle time only pauses. Otherwise two claims that fail in turn would
+// both look like standbys.
 func (k *writerWork) heard(s replication.Status, self replication.ClaimID, now replication.Time) {
 	switch other := s.Claim != self; {
 	case s.Remaining == 0:

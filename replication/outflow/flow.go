@@ -27,7 +27,7 @@ type Piece struct {
 func (Piece) IsRequest() bool  { return false }
 func (p Piece) String() string { return fmt.Sprintf("Piece{%d..%d of %d}", p.From, p.To, p.Size) }
 
-// flow holds the messages of one claim of a stream that wait for their turn.
+// flow holds the waiting messages of one claim of a stream. The flows of a link take turns at sending.
 type flow struct {
 	list
 	newest replication.Envelope // the last message with entries that was added
@@ -36,8 +36,9 @@ type flow struct {
 	holed bool
 }
 
-// take moves up to one turn's worth of the flow's bytes into the frame. The parameter turn is that number of bytes. If
-// the first message is larger than both the parameters turn and uncut, take sends only a piece of that message.
+// take moves the flow's next messages into the frame, up to as many bytes as the parameter turn says. A larger first
+// message is still taken whole if its size is at most the parameter uncut. Otherwise take sends only a piece of that
+// message.
 func (f *flow) take(frame *Frame, turn, uncut int) {
 	if first := f.first(); f.cut > 0 || first.size > max(turn, uncut) {
 		piece := Piece{Of: first.envelope.Msg, From: f.cut, To: min(f.cut+turn, first.size), Size: first.size}

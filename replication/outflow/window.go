@@ -62,8 +62,9 @@ func (w *window) turn(now replication.Time) int {
 // is what the link has recently carried within the allowed delay.
 func (w *window) uncut(now replication.Time) int { return int(min(w.creditLeft(now), maxTurn)) }
 
-// send counts a frame, and returns its Frame.Ask. Small frames ask for no confirmation. But the bytes that are sent
-// without asking are always too few to fill the window of an idle link.
+// send counts a frame, and returns its Frame.Ask. Small frames ask for no confirmation. A frame asks once enough bytes
+// have been sent since the last request. That happens before those bytes can fill the window of an idle link, so the
+// window cannot close with no confirmation to come.
 func (w *window) send(now replication.Time, bytes, turn int) (ask replication.Time) {
 	w.sent += int64(bytes)
 	if bytes == 0 || w.sent-w.asked.sent < int64(min(turn, idleWindow-idleWindow/turnsPerWindow)) {

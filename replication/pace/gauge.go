@@ -21,8 +21,8 @@ import (
 const (
 	// memory is how long a round trip is remembered.
 	memory = 10 * time.Second
-	// The constant slowest limits the pace. The transport gives up a connection that is only a little slower than
-	// this.
+	// The constant slowest limits the pace. A higher limit would be useless, because the transport closes a connection
+	// whose round trips take only a little longer.
 	slowest = 3 * time.Second
 )
 

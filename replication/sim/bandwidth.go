@@ -26,7 +26,7 @@ type wire struct {
 	live, bulk *connection
 }
 
-// connection joins one life of a host to one life of another.
+// connection joins two hosts. It breaks when either host crashes.
 type connection struct {
 	from, to *host
 	lives    [2]int32

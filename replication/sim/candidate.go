@@ -46,7 +46,8 @@ func (c *candidate) claim(mode replication.ClaimMode) {
 	c.serving, c.askedAt, c.awaited = false, c.now(), 0
 }
 
-// moveSession makes the next attempt, if the program has a token.
+// moveSession claims again from a random host, as the program's next attempt. It does nothing if the program has no
+// token.
 func (c *candidate) moveSession() {
 	if c.program != nil {
 		c.claim(replication.ClaimWait)

@@ -48,7 +48,8 @@ func (c *client) act() {
 	}
 }
 
-// leave closes the session. A proposal after that must be answered too.
+// leave closes the session. Sometimes it proposes a group afterwards, to check that the writer answers that proposal
+// too.
 func (c *client) leave(release bool) {
 	c.session.close(release)
 	if c.session.serving() && c.world.chance(0.1) {

@@ -2,8 +2,8 @@ package sim
 
 import "github.com/walle-log/walle/replication"
 
-// clock is a node's monotonic clock in one of its lives. It starts at a random value and runs a
-// little too fast or too slow.
+// clock is a node's monotonic clock from one start until the next crash. It starts at a random value and runs a little
+// too fast or too slow.
 type clock struct {
 	born   instant          // when the node started
 	origin replication.Time // what the clock showed then

@@ -14,7 +14,7 @@ type disk struct {
 	durable image
 	visible image // what reads see: durable plus all pending writes
 	pending []replication.Write
-	given   []replication.Write // pending as received from the machine, in vigilant runs
+	given   []replication.Write // pending as received from the machine, not copied; only with weights.vigilant
 	syncing int                 // how many of pending the running sync covers; 0 when idle
 	sync    uint64              // number of the running sync
 	synced  uint64              // Seq of the last durable write
@@ -209,8 +209,8 @@ func (d *disk) damage(ids ...replication.EntryID) {
 	d.rotten = append(d.rotten, ids...)
 }
 
-// mend marks the given entries as readable again if they were read undamaged. Entries can become readable because
-// Pebble also loses the entries next to a damaged block, but only until the table is replaced.
+// mend marks the given entries as readable again if they were read undamaged. That happens with a real storage: Pebble
+// also fails to read the entries next to a damaged block, but only until the table is replaced.
 func (d *disk) mend(entries []replication.Entry) {
 	for i := range entries {
 		if e := &entries[i]; d.isDamaged(e.ID) && same(e, d.visible.entry(e.ID)) {

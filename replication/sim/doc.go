@@ -19,7 +19,7 @@
 //	messages.go  nothing is answered before it is durable; answers are true
 //	lease.go     no writer trusts its lease while a later writer serves
 //	reigns.go    every majority, and every later claim, lists each recent complete claim with its entries
-//	client.go    every proposal gets exactly one reply, within its deadline
+//	session.go   every proposal gets exactly one reply, within its deadline
 //	traffic.go   where bytes take time (bandwidth.go), few are sent beyond those needed
 //	heal.go      progress, and equal logs in the end
 //	minority.go  the same while a minority stays broken

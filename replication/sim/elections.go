@@ -71,7 +71,7 @@ func (e *elections) pass(d time.Duration) {
 	e.until(func() bool { return e.now() >= end })
 }
 
-// poll lets the programs act, and checks the three promises of package tenure.
+// poll lets the programs act, and checks that leaders stay, come and go as package tenure demands.
 func (e *elections) poll() {
 	for _, c := range e.candidates {
 		c.act()
@@ -173,8 +173,8 @@ func (e *elections) moveMembers(writer *candidate) {
 	e.decide(replication.Configuration{Members: members})
 }
 
-// decide makes a configuration known to every host within a step. Now and then, the Prepare of a stale claim reaches
-// the new members before the leader's does.
+// decide makes a configuration known to every host within the time of one append (tenure.Slowness.Step). Now and then,
+// the Prepare of a stale claim reaches the new members before the leader's does.
 func (e *elections) decide(c replication.Configuration) {
 	w := e.world
 	w.mover.decide(c)

@@ -228,8 +228,8 @@ func (w *world) damage(h *host) {
 	}
 }
 
-// mayLose reports whether h may lose entry id: the entry is committed, can never be the last
-// one, and all other members have an intact copy.
+// mayLose reports whether h may lose entry id: the entry is committed, and all other members have an intact copy. The
+// next entry must be committed and on h too, so that no truncation can make the damaged entry the last one.
 func (w *world) mayLose(h *host, id replication.EntryID) bool {
 	if len(w.config.Members) == 1 || h.disk.isDamaged(id) || !h.holds(id) || !h.holds(id+1) {
 		return false
@@ -306,7 +306,7 @@ func (w *world) syncFails() bool {
 	return true
 }
 
-// aimBefore injects a fault just before a message is received.
+// aimBefore may inject a fault just before h receives a message.
 func (w *world) aimBefore(h *host, env replication.Envelope) {
 	if w.healing != nil {
 		return
@@ -330,7 +330,7 @@ func (w *world) aimBefore(h *host, env replication.Envelope) {
 	}
 }
 
-// aimAfter injects a fault just after a message was handled.
+// aimAfter may inject a fault, or start a claim or appends, just after h has handled a message.
 func (w *world) aimAfter(h *host, env replication.Envelope) {
 	if w.healing != nil || w.failure != nil {
 		return

@@ -90,7 +90,8 @@ func (w *world) retire() {
 			w.healing.pending = append(w.healing.pending, s)
 		}
 	}
-	// After the loss of a majority, survivors need a claim before other replicas take anything from them.
+	// After the loss of a majority, the survivors ignore each other until a claim has succeeded. So stageAlone requires
+	// that a writer has served since the last recovery.
 	w.healing.stage = stageClaim
 	if !alive && w.rand.IntN(3) == 0 && w.ledger.servedSince(w.config.Recovered) {
 		w.healing.stage = stageAlone
@@ -144,7 +145,8 @@ func (g *healing) look() {
 	}
 }
 
-// pause is the time between two looks. Each look may cost steps, and in a world with bandwidth, healing takes minutes.
+// pause is the time between two calls of look. It is longer in a world with bandwidth, where healing takes minutes,
+// because each call may use up some of the healSteps.
 func (g *healing) pause() time.Duration {
 	if g.world.bandwidth != nil {
 		return 40 * healLook
@@ -284,7 +286,7 @@ func (g *healing) makeRoom() {
 		g.stage, g.session = stageClaim, nil
 	case s.serving() && all && !s.tight && len(s.open) < healGroups:
 		s.propose(w.group(), 0)
-	case s.serving() && all && !s.tight && s.writer.NextTerm() < s.writer.Term(): // it rises, and no replica answers it yet
+	case s.serving() && all && !s.tight && s.writer.NextTerm() < s.writer.Term(): // it is taking a greater term, and has no answers yet
 	case s.serving() && all && !s.tight:
 		w.fail(CheckSpace, "%v takes groups %v, and all disks are full", s.claim, s.open)
 	case s.serving():

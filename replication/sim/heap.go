@@ -25,8 +25,8 @@ const (
 	eventHeal                     // the healing phase checks its progress
 )
 
-// event is something that will happen at a given time. An event is dropped if its field life shows that it belongs to
-// an earlier life of its host.
+// event is something that will happen at a given time. An event is dropped if its host has crashed since it was
+// scheduled, which the field life shows.
 type event struct {
 	at       instant
 	kind     eventKind
@@ -40,7 +40,7 @@ type event struct {
 // parcel is a message in flight. Its copies share it.
 type parcel struct {
 	envelope replication.Envelope
-	print    string // the message as text when it was sent; set in vigilant runs
+	print    string // the message as text when it was sent; only with weights.vigilant
 }
 
 // eventQueue holds the future events, in a binary heap of keys that point to them.

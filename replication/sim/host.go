@@ -51,7 +51,7 @@ func (h *host) wall() int64 {
 	return 1_700_000_000_000_000 + int64(h.world.now)/1000 + h.wallSkew.Microseconds()
 }
 
-// start begins a life of the host.
+// start begins a life of the host, which lasts until its next crash.
 func (h *host) start() {
 	w := h.world
 	h.up = true
@@ -65,7 +65,7 @@ func (h *host) start() {
 	}
 }
 
-// begin begins the life of a replica.
+// begin restores the host's replica from its disk, or creates an empty one.
 func (h *host) begin() {
 	w := h.world
 	l, ok := h.disk.load(w.rand.IntN(2) == 0)
@@ -99,7 +99,7 @@ func (w *world) pace() replication.Pace {
 	return replication.PaceOf(between(w.rand, w.weights.trip*2/3, w.weights.trip))
 }
 
-// clockRate chooses how fast a clock runs, often at the limit of the assumption.
+// clockRate chooses how fast a clock runs. It often chooses the greatest skew that the run allows.
 func (w *world) clockRate() int64 {
 	off := w.weights.skew
 	if off == 0 {

@@ -88,7 +88,8 @@ func (l *leases) succeeded(s *session) bool {
 	return slices.ContainsFunc(l.begun, func(b beginning) bool { return b.session.attempt.Succeeds(s.attempt) })
 }
 
-// checked reports whether the clocks keep the assumption that leases need.
+// checked reports whether leases are checked in this run. They are not if the clocks drift more than the protocol
+// assumes.
 func (l *leases) checked() bool { return !l.world.wild }
 
 // read is a read by the owner of s under its lease. It must see every acknowledged entry.

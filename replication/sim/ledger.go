@@ -94,7 +94,7 @@ func (l *ledger) proposalOf(e *replication.Entry) (p, i int, ok bool) {
 }
 
 // learn records that a machine knows, in term t, that every entry up to id is committed. The parameter by names that
-// machine. If that is news, a majority must hold exactly this log durably.
+// machine. If the ledger did not know that yet, a majority must hold the same log up to id durably.
 func (l *ledger) learn(id replication.EntryID, t replication.Term, by string) {
 	w := l.world
 	for l.frontier() < id && w.failure == nil {

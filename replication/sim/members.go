@@ -13,7 +13,7 @@ import (
 // is decided.
 type mover struct {
 	world   *world
-	rand    *rand.Rand // a separate source, so that the mover's choices do not change other runs
+	rand    *rand.Rand // a separate source, so that runs without a mover are not affected
 	every   time.Duration
 	decided []replication.Configuration // by number, from 1
 	claim   replication.ClaimID         // the id of its last question

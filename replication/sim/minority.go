@@ -9,8 +9,8 @@ import (
 // agree on the log without them, within the usual limits. Only then is the minority repaired, so that its disks can
 // be checked too.
 //
-// A member that is down is the easy case. One that half works still answers questions, or keeps claiming, and may hold
-// up a majority that would do well without it.
+// A member that is down is the easy case. A member that half works may still answer probes, or keep claiming, and so
+// hold up a majority that would do well without it.
 type minority struct {
 	hosts []*host
 	mends []func()

@@ -13,8 +13,8 @@ const (
 	untoldWithin = aloneWithin     // otherwise
 )
 
-// missClaim follows the healing of some runs. The stream stays quiet until its replicas hardly ask each other any more.
-// Then one member misses a whole claim, and must catch up in time without a writer.
+// missClaim is an extra phase that some runs have after healing. The stream stays quiet until its replicas hardly ask
+// each other any more. Then one member misses a whole claim, and must catch up in time without a writer.
 func (w *world) missClaim() {
 	if w.spare() == 0 || w.bandwidth != nil || w.wild || w.rand.IntN(4) > 0 {
 		return

@@ -15,8 +15,8 @@ type loss struct {
 }
 
 // idleMax is how long the stream may have no client after a recovery. It is also how long a lost host that has come
-// back may remain unaware of the recovery. Without a writer, replicas ask each other what is committed after some
-// seconds.
+// back may remain unaware of the recovery. It is this long because replicas without a writer wait some seconds before
+// they ask each other what is committed.
 const idleMax = 30 * time.Second
 
 // loseMajority makes the stream lose a majority of its members for good, one step for each call. Some survivors are
@@ -149,8 +149,9 @@ func (m *mover) settle() {
 	}
 }
 
-// comeBack starts a void replica, which talks to the others until its host hears of the recovery. Until the first
-// claim after the recovery, the survivors could not tell that the replica is void, so it has to wait for that claim.
+// comeBack starts a void replica, that is, one which a recovery has left out. It talks to the others until its host
+// hears of the recovery. Until the first claim after the recovery, the survivors could not tell that the replica is
+// void, so it has to wait for that claim.
 func (h *host) comeBack() {
 	w := h.world
 	switch served := w.ledger.servedSince(w.config.Recovered); {
@@ -182,7 +183,8 @@ func (h *host) serves() bool {
 	return h.up && !h.paused && h.known.Recovered == h.world.config.Recovered
 }
 
-// servedSince reports whether a writer has served since the last loss of a majority, in configuration n.
+// servedSince reports whether a writer has served since a recovery. The parameter n is the configuration that the
+// recovery has made, as in Configuration.Recovered. The result is true if n is 0.
 func (l *ledger) servedSince(n replication.ConfigNumber) bool {
 	for t := range l.writers {
 		if t>>32 >= replication.Term(n) {

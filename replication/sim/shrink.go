@@ -4,8 +4,8 @@ package sim
 const shrinkTries = 300
 
 // Shrink looks for a simpler run that fails the same check as the run o does. A simpler run has fewer kinds of faults,
-// three nodes, and fewer steps. Leaving out a fault changes everything that follows in a run, so Shrink tries the next
-// seeds.
+// three nodes, and fewer steps. Leaving out a fault changes everything that follows in a run, so the same seed may no
+// longer fail. Shrink therefore also tries the following seeds.
 func Shrink(o Options) Options {
 	f := Run(o).Failure
 	if f == nil {

@@ -103,8 +103,8 @@ func (h *host) lookAtSpace() {
 	h.stepReplica(replication.Space{Low: low})
 }
 
-// The method grew checks that a nearly full disk takes only entries that were on their way, and those that claims put
-// back.
+// The method grew checks that a nearly full disk takes only entries that were already on their way, and the uncommitted
+// tails that new claims restore.
 func (h *host) grew(wr *replication.Write) {
 	w, r := h.world, &h.room
 	if !r.low || h.isPiece(wr) { // a piece of a gap that was requested before
@@ -149,12 +149,12 @@ func (s *session) noteSpace(from *host, m *replication.Appended) {
 	}
 }
 
-// spareFor is how long after its last progress a replica counts as having room. It is shorter
-// than a writer's patience, even with the fastest clock.
+// spareFor is how long after its last progress a replica counts as having room. It is shorter than the time after which
+// a writer counts a replica as silent, even with the fastest clock.
 const spareFor = instant(900 * time.Millisecond)
 
-// checkSpared checks that a replica with a nearly full disk is sent only what a claim must put back, as long as a
-// majority has room and answers.
+// checkSpared checks that a replica with a nearly full disk is sent only the tail that a claim must restore, as long as
+// a majority has room and answers.
 func (s *session) checkSpared(env *replication.Envelope, m *replication.Append) {
 	w := s.world
 	if w.mover != nil { // the writer's configuration may be any of the last ones

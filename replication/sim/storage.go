@@ -188,8 +188,8 @@ func (h *host) readStorage(r replication.Read) replication.ReadDone {
 	return done
 }
 
-// nearDamage reports whether an entry in from..to, or right next to it, is damaged. The
-// position before an entry is read from the entry before it. And a read from above can't find
+// nearDamage reports whether an entry in from..to, or right next to it, is damaged. The neighbours count for two
+// reasons. A read takes the position before its first entry from the preceding entry. And a descending read cannot find
 // the entry right before or after a damaged block.
 func (h *host) nearDamage(from, to replication.EntryID) bool {
 	return slices.ContainsFunc(h.disk.damaged, func(id replication.EntryID) bool { return from <= id+1 && id <= to+1 })

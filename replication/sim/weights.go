@@ -40,7 +40,7 @@ type weights struct {
 	patience         time.Duration // how long a client waits for its claim
 	proposalDeadline time.Duration // 0 for none
 	compete          float64       // chance that a client claims while another one serves
-	vigilant         bool          // messages are compared with their text when they were sent
+	vigilant         bool          // check that machines do not change a message or a write after handing it over
 	limits           replication.Limits
 	tickLate         time.Duration // how late a timer may be
 	quiet            float64       // chance that the owner of a session renews its lease

@@ -77,8 +77,8 @@ func (h *host) checkState(was, next *replication.State) {
 	if n := len(next.History); n > 0 && next.History[n-1].Term > next.Promised {
 		w.fail(CheckTerms, "%v has history %v, promised %d", h.id, next.History, next.Promised)
 	}
-	// Without its writer, a log takes the history of another term only if it jumps over
-	// the committed entries that it lacks.
+	// A log normally takes a new history from the writer that has its promise. It may take another history only when it
+	// skips committed entries that it lacks, which leaves a gap or a later first entry.
 	jumped := len(next.Gaps) > 0 && !slices.Equal(next.Gaps, was.Gaps) || next.First > was.First
 	if b := begunAt(next.History); b != begunAt(was.History) && !jumped && (b != next.Promised || next.Claim.IsZero()) {
 		w.fail(CheckPromise, "%v takes the history of term %d after it promised %d", h.id, b, next.Promised)
@@ -96,7 +96,7 @@ type forgotten struct {
 	config replication.Configuration
 }
 
-// begunAt is the term of the last writer that this log is a prefix of.
+// begunAt returns the last term of a log's history, or 0. The log is a prefix of the log of that term's writer.
 func begunAt(h replication.History) replication.Term {
 	if len(h) == 0 {
 		return 0
@@ -306,7 +306,8 @@ func (h *host) checkCommit(commit replication.EntryID) {
 	} else if !ok && !now.missing(commit) && commit >= now.state.First {
 		w.fail(CheckLost, "%v takes %d for committed and does not have it", h.id, commit)
 	}
-	// A trim may cut a group. Its first half is then known to be committed.
+	// The commit must end a group, unless it comes from a trim: a trim may end inside a group, and shows that the
+	// entries up to there are committed.
 	if commit >= w.ledger.trimmed && !w.ledger.committed[commit-1].end {
 		w.fail(CheckGroup, "%v takes a part of a group for committed, up to %d", h.id, commit)
 	}

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Slowness describes a world in which all nodes are slow, but still fast enough for the three promises to hold.
+// Slowness describes a world in which all nodes are slow, but still fast enough for leaders to stay, come and go as the
+// package comment says.
 type Slowness struct {
 	Lease time.Duration
 	Moves bool // the steps are short enough for moves of members and sessions

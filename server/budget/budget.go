@@ -60,8 +60,8 @@ func Divide(c Config) Shares {
 	share := func(fullMiB int64) int { return int(fullMiB << 20 * own / ample) }
 	queries := cmp.Or(c.Queries, min(c.Limit, cmp.Or(c.GoLimit, c.Limit))/2)
 	messages := queries / 2
-	// Under a small limit, messages get less, because the later copies of a large entry need the same memory under any
-	// limit.
+	// Under a small limit, messages get a smaller share. A large entry is copied again after its message has arrived,
+	// and those copies need the same memory under any limit.
 	if c.Queries == 0 && c.Limit < 2*Least {
 		messages /= 2
 	}

@@ -29,8 +29,9 @@ const trimEvery = 200 * time.Millisecond
 // Enforce applies the limits that hold for the whole process. The caller calls stop when its nodes have closed.
 //
 // Pebble's memtables and blocks come from malloc. glibc keeps freed pieces of up to 32 MiB, in an arena for each
-// thread, and goroutines wander among threads. So the process can hold several times what Pebble counts. Unless memory
-// is ample, large pieces get mappings of their own, new threads get no arena, and free pages go back to the system.
+// thread, and goroutines wander among threads. So the process can hold several times what Pebble counts. Unless the
+// limit is above the constant ample, Enforce prevents that: large pieces get mappings of their own, all threads share
+// one arena, and free pages go back to the system periodically.
 func (s Shares) Enforce() (stop func()) {
 	heap.change(func() { heap.share = s.Heap })
 	if s.Limit > ample {

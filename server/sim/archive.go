@@ -34,7 +34,8 @@ type archiveWeights struct {
 	late        bool // the archive is configured only after clients and faults have started
 }
 
-// addArchive gives the run an archive, and makes its streams live long enough for entries to be evicted.
+// addArchive gives the run an archive, and makes its streams live long enough for entries to be evicted, that is,
+// deleted from the disks once the archive has them.
 func (w *weights) addArchive(r *rand.Rand, o Options) {
 	w.archive = &archiveWeights{
 		scale: archiver.Scale{
@@ -184,8 +185,9 @@ func (c *client) localLimits() state.Retention {
 	return localLimits(c.random)
 }
 
-// repeatLost does what the manual asks of an operator after a loss. It adopts the archive, and repeats the trims that
-// the catalog has lost. After a recovery of the catalog, it also repeats lost drops, and confirms the timeline.
+// repeatLost does what the manual asks of an operator after a loss. It runs ADOPT ARCHIVE if needed, and repeats the
+// trims that the catalog has lost. After a recovery of the catalog, it also repeats lost drops, and confirms the
+// timeline.
 func (o *operator) repeatLost(ctx context.Context) error {
 	w, s := o.world, o.session.catalog.Snapshot()
 	_, recovered := w.history.catalogRecovered()

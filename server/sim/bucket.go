@@ -106,7 +106,8 @@ const lateRequest = 2 * time.Second
 
 func (c storeClient) String() string { return c.url }
 
-// world returns the world that owns the store. In a run with several clusters, that is the family's.
+// world returns the world that owns the store. In a run with several clusters, they all use the store of one common
+// world: see family.
 func (c storeClient) world() *world { return cmp.Or(c.process.host.world.family, c.process.host.world) }
 
 // send sends a request to the store, and waits for its answer. The function apply runs with the ledger's mutex held.

@@ -12,7 +12,8 @@ import (
 
 // hasCaretakers reports whether the run has clients that keep reading its shared streams. Steady reads start a
 // caretaker: a sequencer that exists only for its node's reads, and hands the stream over to a member that keeps
-// appending. These are the runs in which the appends pause: see awaitLull. Scripted tests have the seed 0.
+// appending. A caretaker starts only on an idle stream, so these are the runs in which the appends pause: see
+// awaitLull. Scripted tests have the seed 0.
 func (w *world) hasCaretakers() bool {
 	return w.weights.shared && w.options.Seed%3 == 0 && w.options.Seed > 0 && w.weights.length > 0
 }

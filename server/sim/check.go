@@ -65,7 +65,7 @@ func (w *world) checkAllNames(log *catalogLog) (err error) {
 }
 
 // checkAllEntries checks the entries in two passes. Up to the first recovery, no entry may be missing. Over the whole
-// run, only the entries that recoveries have given up may be missing.
+// run, only the forfeited entries, which recoveries have given up, may be missing.
 func (w *world) checkAllEntries(stages map[replication.StreamID][]stage, forfeited map[payload]bool) error {
 	h := &w.history
 	sized := make(map[int]replication.EntryID)

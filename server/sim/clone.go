@@ -141,8 +141,8 @@ func (c *clone) discard(ctx context.Context) error {
 	return nil
 }
 
-// check demands that the clone has deleted no entries, and no record of the original. Unless it is exact, it must
-// have changed nothing at all.
+// check demands that the clone has deleted no entries, and no record of the original. Unless it is exact (see
+// clone.exact), it must have changed nothing in the store.
 func (c *clone) check() error {
 	c.ledger.mu.Lock()
 	defer c.ledger.mu.Unlock()

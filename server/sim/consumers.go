@@ -88,7 +88,8 @@ func (r *reader) statement() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(r.session.process.serving, 3*time.Second)
 }
 
-// told writes an answer into the story. It reports whether the statement succeeded and the answer reached the client.
+// told writes an answer into the run's log. It reports whether the statement succeeded and the answer reached the
+// client.
 func (r *reader) told(err error, format string, args ...any) bool {
 	if r.session.process.over.Err() != nil {
 		err = errHungUp

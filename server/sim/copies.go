@@ -10,7 +10,8 @@ import (
 
 // checkCopies checks every disk change that has deleted or hidden a committed entry. Such a change must never leave
 // the entry on fewer disks than the stream's replication factor. Disks of nodes that are down count, and so do copies
-// that are set aside. The exceptions are a committed DROP, trims and evictions: see checkTrims.
+// that are set aside. The exceptions are a committed DROP, a trim, and the deletion of entries that the archive has:
+// see checkTrims.
 //
 // The ledger records the facts at the moment of the change. They are checked only at the end of the run, because a
 // node may know that a change of the catalog is committed before any disk shows it.
@@ -52,7 +53,8 @@ func stagesUntil(stages []stage, at time.Duration) []stage {
 }
 
 // duty returns how many disks must keep the entry, and when the deleting host stopped being a member. The replication
-// factor may have changed since then. A node cannot learn that at once, so the lowest factor counts.
+// factor may have changed since then. A node cannot learn of such a change at once, so the lowest factor since then
+// counts.
 func (d deletion) duty(past []stage) (factor int, left time.Duration) {
 	for _, s := range past {
 		if s.Config.Number < d.config || s.Config.Has(d.host.self.ID) || s.Config.Old != nil {

@@ -22,7 +22,8 @@ func (w *weights) damage() {
 	w.faults = append(slices.Clip(w.faults), weighted[fault]{20, fault{"damage", damageOne}})
 }
 
-// scrubEvery is longer than maxAge, so that retention meets damage before the scrub does.
+// scrubEvery is how often a node checks its disk for damage. It is longer than maxAge, so that retention meets damage
+// before that check does.
 const scrubEvery = 2 * maxAge
 
 func (w *weights) scrubBytes() int64 {
@@ -52,7 +53,7 @@ func damageOne(w *world, r *rand.Rand) {
 }
 
 // lose removes the committed entries low..high from the disk, without telling the replica. It does so only if the
-// cluster must be able to survive the loss, and reports whether it has.
+// cluster must be able to survive the loss, and reports whether it has removed them.
 func (d *disk) lose(id replication.StreamID, low, high replication.EntryID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// checkEntries checks everything that clients were told about entries. The map sized says up to which entry each
-// stream was trimmed because of its size limit. The parameter forfeited holds the entries that recoveries have given
-// up, which may be missing.
+// checkEntries checks everything that clients were told about entries. The map sized holds, for each stream that its
+// size limit has trimmed, the first entry that was kept. The parameter forfeited holds the entries that recoveries have
+// given up, which may be missing.
 func checkEntries(statements []*statement, sized map[int]replication.EntryID, forfeited map[payload]bool) error {
 	c := &entryCheck{
 		statements: statements,
@@ -39,7 +39,7 @@ type entryCheck struct {
 	forfeited  map[payload]bool
 	at         map[place]payload // entries that clients know of
 	of         map[payload]place
-	trims      map[int]replication.EntryID // up to where a stream may have been trimmed; 0 stands for an unknown stream
+	trims      map[int]replication.EntryID // by stream: entries below this id may be trimmed; the key 0 is an unknown stream
 }
 
 func (c *entryCheck) statement(n int) *statement {
@@ -49,7 +49,7 @@ func (c *entryCheck) statement(n int) *statement {
 	return c.statements[n-1]
 }
 
-// trimmed returns up to where a stream may have been trimmed.
+// trimmed returns the id below which clients may have trimmed a stream.
 func (c *entryCheck) trimmed(stream int) replication.EntryID {
 	return max(c.trims[stream], c.trims[0])
 }
@@ -234,7 +234,7 @@ func (s *statement) last() replication.EntryID {
 	return 0
 }
 
-// lastKept is like s.last, without the entries that are forfeited.
+// lastKept is like s.last, without the entries that recoveries have given up.
 func (c *entryCheck) lastKept(s *statement) replication.EntryID {
 	for _, e := range slices.Backward(s.entries) {
 		if !c.forfeited[e.payload] {

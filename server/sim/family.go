@@ -24,7 +24,7 @@ import (
 // operator does one thing at a time, while the archivers of all running clusters work. The checks are in
 // family_check.go.
 type family struct {
-	*world    // this world has the store, the story and the result, but no hosts
+	*world    // this world has the object store, the run's log and the result, but no hosts
 	random    *rand.Rand
 	running   []*relative
 	snapshots []snapshot
@@ -249,7 +249,8 @@ func (f *family) startCopy(c *relative) {
 	}
 }
 
-// rollBack replaces a cluster's disks with a snapshot. The sites stay the same, so they do not reveal the rollback.
+// rollBack replaces a cluster's disks with a snapshot. Each node keeps its timeline.Site, which identifies its data
+// directory, so the archive cannot detect the rollback by that.
 func (f *family) rollBack(c *relative) {
 	f.count("rollback")
 	f.lose(c)

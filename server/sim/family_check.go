@@ -137,7 +137,8 @@ func (e holeError) Error() string {
 	return fmt.Sprintf("no object has entry %d of stream %d", e.last, e.stream)
 }
 
-// checkRestore reads the archive as walle restore does. After an adoption, it must need no choice of a timeline.
+// checkRestore reads the archive as walle restore does. After ADOPT ARCHIVE, the restore must find only one timeline to
+// continue, so that an operator need not choose.
 func (c *relative) checkRestore(ctx context.Context, s *session, adopted bool) error {
 	a, tree := s.catalog.Snapshot().Archive(), timeline.NewTree()
 	root, err := s.process.archive.Root(ctx, a.Locations[0])

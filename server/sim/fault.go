@@ -161,8 +161,8 @@ func (h *host) slowCopies(d time.Duration) {
 	h.fetch = d
 }
 
-// mute drops all messages of one type between hosts. Claims, and attempts to rise to a higher term, then stop halfway:
-// only the replica on the writer's own node hears of them. Afterwards, a host may crash.
+// mute drops all messages of one type between hosts. New claims, and writers that move to a higher term, then stop
+// halfway: only the replica on the writer's own node hears of them. Afterwards, a host may crash.
 func mute(w *world, r *rand.Rand) {
 	kind := [...]replication.Message{replication.Prepare{}, replication.Prepare{}, replication.Begin{}}[r.IntN(3)]
 	w.tell("each %T is lost", kind)

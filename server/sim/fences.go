@@ -18,7 +18,7 @@ import (
 type settlement struct {
 	stream       replication.StreamID
 	began, ended time.Duration
-	end          replication.EntryID // where a read has found the stream afterwards
+	end          replication.EntryID // the stream's last entry, as a read found it afterwards
 }
 
 // namedWriter is a session's sequencer.Writer, with its last settlement for each stream.

@@ -146,8 +146,8 @@ func (c *client) use(h *host, name string) {
 }
 
 // lostToMover reports whether an insert has an unknown outcome because a busy link cost the writer its lease while the
-// members changed. The node that changes the members is right to claim a stream whose lease has ended. The Desc
-// describes the stream before the writer's claim.
+// members changed. The node that changes the members is right to claim a stream whose lease has ended. The parameter
+// was describes the stream before the writer's claim.
 func (w *world) lostToMover(was state.Desc, s *statement) bool {
 	now, ok := w.newest().StreamByID(was.ID)
 	moved := ok && (was.Config.Old != nil || now.Config.Number != was.Config.Number)

@@ -51,7 +51,8 @@ func (j *job) excludes(e replication.Entry) bool {
 		j.log.Consumer.Workers.Ordered && slices.Equal(parsePayload(e.Data).key(), parsePayload(j.entry.Data).key())
 }
 
-// history returns the part of the receipt that changes with each restart or recovery. Both invalidate all deliveries.
+// history returns the part of the receipt that changes with each restart or recovery. A restart of the consumer or a
+// recovery invalidates all earlier deliveries.
 func (j *job) history() string {
 	text := j.receipt.Text(j.log.ID)
 	return text[len(text)-16 : len(text)-8]

@@ -44,7 +44,7 @@ type record struct {
 	// the entry is committed.
 	committedBy replication.Term
 	trimmed     bool          // trimmed in the catalog, or dropped by a replica without being archived
-	evicted     time.Duration // when a replica first dropped it while it was archived; 0: never
+	evicted     time.Duration // when a replica first dropped it while the archive had it; 0: never
 	objects     []*blob       // the objects that hold it, and that another node has read back
 	trimAsked   time.Duration // when a client first asked to trim it; 0: never
 	// damagedOn lists the disks whose current replica has lost the entry to damage. The value is when the disk wrote

@@ -15,8 +15,8 @@ import (
 // change must have produced a version, and each version must come from a change that a
 // client asked for.
 //
-// A statement that uses a claim may use the old name until the rename is acknowledged. So may one that uses an
-// independent stream: see outlived.
+// A statement that uses a claim may use the old name until the rename is acknowledged. A statement that uses an
+// independent stream may do the same: see outlived.
 func checkNames(statements []*statement, lastOrder int, versions []version) error {
 	c := nameCheck{versions: versions, made: make([]*statement, len(versions)), told: make([]int, lastOrder+2)}
 	c.repeated = make(map[int][]*statement)
@@ -99,8 +99,8 @@ func (c *nameCheck) oldest(s *statement) int {
 	return c.told[s.known]
 }
 
-// lost reports whether s should have known that its stream no longer has the name that it had in version i. That is so
-// if the change was acknowledged, without a warning, before s began.
+// lost reports whether s should have known that its stream has lost the name which the stream had in version i. That is
+// so if the change was acknowledged, without a warning, before s began.
 func (c *nameCheck) lost(i int, s *statement) bool {
 	for i < len(c.versions) && c.versions[i].names[s.name] == s.stream {
 		i++

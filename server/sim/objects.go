@@ -12,7 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// verifyLocked records that another node has read an object back. From then on it counts as a copy of its entries.
+// verifyLocked records that another node has read an object back. From then on the object is verified, and counts as a
+// copy of its entries.
 func (l *ledger) verifyLocked(b *blob) {
 	_, name, ok := b.maybeEntries()
 	if !ok || b.verified || l.store.shared[b.address] != b {

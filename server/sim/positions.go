@@ -192,9 +192,9 @@ func (p *positions) end(w *world, r *consumer.Reader, a *ack, err error) {
 	}
 }
 
-// checkHolds returns an error if retention has trimmed an entry for its age, although a consumer with Hold had not
-// acknowledged the entry. It skips consumers that may have lost entries legitimately: to a TRIM, to a recovery, or
-// because their first entry had already expired when they started.
+// checkHolds returns an error if retention has trimmed an entry for its age before a consumer with Hold had
+// acknowledged the entry. That option makes retention wait for the consumer. It skips consumers that may have lost
+// entries legitimately: to a TRIM, to a recovery, or because their first entry had already expired when they started.
 func (w *world) checkHolds(log *catalogLog) error {
 	w.positions.mu.Lock()
 	defer w.positions.mu.Unlock()

@@ -16,8 +16,8 @@ type recovery struct {
 	kept   map[replication.Chain]bool // the entries of the survivors
 }
 
-// recovers records a recovery that is about to be requested. Copies that an earlier recovery has given up do not count
-// as survivors' entries, because the stream may have continued with other entries since.
+// recovers records a recovery that is about to be requested. The entries in a copy that an earlier recovery has given
+// up do not count as kept, because the stream may have continued with other entries since.
 func (w *world) recovers(stream replication.StreamID, survivors []*host) {
 	known := described(w.newest())
 	r := recovery{stream: stream, at: w.now(), kept: w.ledger.heldBy(survivors, func(h *host, key replication.StreamID, of replication.Configuration) bool {

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// hasReports reports whether a run has a reporter. Such a run also has a shop, a client that appends and trims quickly
-// so that the reporter's transactions meet changes.
+// hasReports reports whether a run has a reporter, a client that reads several streams in one transaction. Such a run
+// also has a shop, a client that appends and trims quickly so that the reporter's transactions meet changes.
 func (w *world) hasReports() bool { return w.options.Seed%3 == 2 }
 
 // The numbers of these clients are above all others.
@@ -107,7 +107,8 @@ func (r *reporter) act(p *process) error {
 		}
 		seen.bounds = append(seen.bounds, pin.Bounds)
 	}
-	// Only a recentRead may be inconsistent, and only if a question went unanswered or the clocks really differ.
+	// Only a recentRead may be inconsistent, and only if no majority said where a stream ends, or the clocks really
+	// differ.
 	excused := t.level == recentRead && t.doubted && (t.unanswered || r.world.weights.offsets != nil)
 	if !excused && p.over.Err() == nil {
 		if r.world.weights.offsets != nil {

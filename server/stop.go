@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// stopGrace is how long a node may take to stop, beyond the time for its sessions. With DefaultDrainTime, the sum stays
-// below the 30 s after which the systemd unit kills the process without a message.
+// stopGrace is how long a node may take to stop, beyond the time for draining its sessions. With DefaultDrainTime, the
+// sum stays below the 30 s after which the systemd unit kills the process without a message.
 const stopGrace = 18 * time.Second
 
 var errStopHangs = errors.New("the node did not stop in time, most likely because its disk hangs or is very slow. " +

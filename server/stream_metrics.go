@@ -21,9 +21,9 @@ type named struct {
 	stream string // for a consumer, the name of the stream that it reads
 }
 
-// named lists the streams and consumers that have a replica on this node and get their own series. That takes the
-// option "metrics", which a consumer also inherits from its stream. The second result counts the ones that exceed
-// maxNamed.
+// named lists the streams and consumers that have a replica on this node and get their own series. A stream or consumer
+// gets series if it has the option "metrics". A consumer also inherits that option from its stream. The second result
+// counts the streams and consumers that are left out because of maxNamed.
 func (s *server) named() (list []named, omitted int) {
 	snapshot := s.catalog.Snapshot()
 	for d := range snapshot.Logs() {
@@ -97,7 +97,7 @@ func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d state.
 		out.Gauge("walle_stream_tail_entry_id", "Last entry that this node's replica knows to be committed.",
 			float64(h.Commit), "stream", d.Name)
 	}
-	if d.Shared { // a node claims a shared stream, and lets the claim lapse while the stream is idle
+	if d.Shared { // no writer metrics: the sequencer lets its claim lapse while the stream is idle
 		return
 	}
 	report, ok := s.engine.ReportsOf(ctx, d.ID, d.Config, []replication.NodeID{s.self.ID})[s.self.ID]
@@ -125,7 +125,8 @@ func (s *server) learnTails(ctx context.Context) {
 			}
 		}
 		round, cancel := context.WithTimeout(ctx, pollEvery)
-		// The order of a map is random, so a stream that hangs does not always delay the same other streams.
+		// The streams share one timeout. The order of a map is random, so a stream that hangs does not starve the same
+		// other streams in every round.
 		for id, config := range remote {
 			// The engine caches the bounds; after a failure it keeps the previous ones.
 			_, _ = s.engine.Bounds(round, id, config)

@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// An append to a shared stream is an insert like any other for the checkers of names, entries and copies: they find
-// one that is lost, doubled, torn or misplaced. The checkers here add what a sequencer promises. They look at every entry
-// that a disk has ever written, committed or not, together with the log before it.
+// The checkers of names, entries and copies treat an append to a shared stream like any other insert, so they find
+// appends that are lost, doubled, torn or misplaced. The checkers here add the guarantees of a sequencer. They look at
+// every entry that a disk has ever written, committed or not, together with the log before it.
 
 // sequenceCheck checks the appends to shared streams.
 type sequenceCheck struct {
@@ -44,7 +44,8 @@ func (w *world) checkSequences(revived map[int]bool) {
 	w.judge("columns are as told", columns)
 }
 
-// markRepeated tells the checkers of entries which payloads another statement has sent too.
+// markRepeated marks each append whose payloads a retry has sent again. The checkers allow for duplicates of those
+// payloads after a trim.
 func (w *world) markRepeated() {
 	for _, a := range w.appends.list {
 		if a.repeats != nil {
@@ -133,8 +134,8 @@ func (c *sequenceCheck) counted(a *sharedAppend, e *record, before []*record) er
 }
 
 // inOrder checks that the appends of a session keep their order. No later append of the session may come before the
-// entry. All earlier appends since the session's last Resume must come before it, unless the sequencer may have
-// answered them without appending.
+// entry. All earlier appends since the session's last Resume (its restart after a failure) must come before the entry,
+// unless the sequencer may have answered them without appending.
 func (c *sequenceCheck) inOrder(a *sharedAppend, e *record, before []*record) error {
 	if a.repeated {
 		return nil
@@ -220,9 +221,9 @@ func (a *sharedAppend) observations() (list []observation) {
 	return list
 }
 
-// answers checks that each answer was true at some moment during its statement. The versions of a key only rise. So it
-// is enough that the version was committed when the statement ended, and that no answer from before the statement has
-// a higher version. A trim or a recovery lets versions fall, so the check is weaker for such streams.
+// answers checks that each answer was true at some moment during its statement. The versions of a key only increase, so
+// two checks are enough: the version was committed when the statement ended, and no answer from before the statement
+// has a higher version. A trim or a recovery lets versions fall, so the check is weaker for such streams.
 func (c *sequenceCheck) answers() error {
 	type told struct {
 		by      *sharedAppend
@@ -272,7 +273,8 @@ func (c *sequenceCheck) ownsEntries(a *sharedAppend) bool {
 }
 
 // unsafe reports whether the answer to an append that wrote nothing depends on a version that is not yet durable on a
-// majority. That proves a fault only if the stream's members and entries have not changed.
+// majority. Such an answer proves a bug only if the stream's members never changed, and no trim or recovery removed
+// entries. The method answers checks these conditions.
 func (l *ledger) unsafe(a *sharedAppend) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -297,7 +299,8 @@ func (l *ledger) withVersionLocked(o observation) (found []*record) {
 	return found
 }
 
-// consistent checks that the kind of a conflict follows from its versions.
+// consistent checks that a version conflict is justified: the given and the current version in the error must fit the
+// error's kind and the append's ON CONFLICT mode.
 func (a *sharedAppend) consistent() error {
 	e, ok := errors.AsType[*sequencer.VersionError](a.result.Err)
 	if !ok || e.Further != 0 {
@@ -315,7 +318,8 @@ func (a *sharedAppend) consistent() error {
 }
 
 // written reports whether an entry that matches o had been written when the append ended, and is committed. The commit
-// is not required if the stream was dropped or recovered, because no disk may ever learn of it.
+// is not required if the stream was dropped or recovered, because then it is possible that no disk ever records the
+// commit.
 func (c *sequenceCheck) written(a *sharedAppend, o observation) bool {
 	_, exists := c.world.latest.StreamByID(a.desc.ID)
 	return slices.ContainsFunc(c.world.ledger.withVersionLocked(o), func(e *record) bool {

@@ -11,7 +11,8 @@ import (
 // which saves time.
 const reserve = 1 << 30
 
-// measure returns how full a disk is. Faults set that directly, so it does not depend on the disk's content.
+// measure returns how full a disk is. Faults set the free space directly, so the result does not depend on the disk's
+// content.
 func (d *disk) measure() node.Space {
 	if !d.host.world.weights.consumed {
 		return node.Space{}
@@ -39,7 +40,8 @@ func (d *disk) Space() node.Space {
 	return node.Space{}
 }
 
-// fillDisks fills some disks for a while, each until only its reserve is free, or less.
+// fillDisks fills some disks for a while, until less than their reserve is free. Some other disks keep room for
+// appends, but have none for copies of replicas.
 func fillDisks(w *world, r *rand.Rand) {
 	for _, h := range w.hosts {
 		if room := [...]node.Room{node.RoomEnough, node.RoomLow, node.RoomLow, node.RoomNone}[r.IntN(4)]; room != node.RoomEnough {
@@ -60,7 +62,7 @@ func fillDisks(w *world, r *rand.Rand) {
 // noticeRoom is longer than an idle node takes to notice that its disk has filled.
 const noticeRoom = 1500 * time.Millisecond
 
-// setRoom changes all disks, and returns when the nodes have noticed.
+// setRoom sets how full all disks are, and returns when the nodes have noticed.
 func (w *world) setRoom(room node.Room) {
 	if !w.weights.consumed {
 		return

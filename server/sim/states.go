@@ -11,7 +11,8 @@ import (
 
 const statesExisted = "reads show states that have existed"
 
-// isWhole reports whether the entries are exactly those within the bounds, and each one follows from the previous one.
+// isWhole reports whether the entries are exactly those within the bounds, and each entry's chain checksum follows from
+// that of the previous entry.
 func isWhole(entries []replication.Entry, b engine.Bounds) bool {
 	for i, e := range entries {
 		if e.ID != b.First+replication.EntryID(i) || (i > 0 && entries[i-1].Chain.Next(e.Sum) != e.Chain) {
@@ -21,12 +22,13 @@ func isWhole(entries []replication.Entry, b engine.Bounds) bool {
 	return b.First+replication.EntryID(len(entries)) == b.Commit+1
 }
 
-// checkStates checks that each report shows a state that really existed. If a report shows the effect of statement B,
-// it must also show every append or trim that was acknowledged before B began.
+// checkStates checks that each report, which is what one reading transaction has seen, shows a state that really
+// existed. If a report shows the effect of statement B, it must also show every append or trim that was acknowledged
+// before B began.
 //
-// A recovery reuses entry ids, so only statements that were answered before the first recovery count. No node can
-// measure a clock exactly, so two events count as simultaneous if they are closer than the spread of the corrected
-// clocks (C1).
+// A recovery reuses entry ids, so only statements that were answered before the first recovery count. A transaction may
+// align its streams by the entries' timestamps, and the nodes' clocks differ even after correction. So two events count
+// as simultaneous if they are closer than that difference (rule C1 of package cut).
 func (w *world) checkStates() error {
 	if w.reporter == nil {
 		return nil
@@ -54,7 +56,8 @@ func (w *world) checkStates() error {
 }
 
 // compare returns the statements whose effects a report shows, and the acknowledged ones whose effects it lacks. It
-// leaves out the appends to shared streams, which may be answered with the entries of earlier ones.
+// leaves out the appends to shared streams, because the answer to such an append may name the entries of an earlier
+// append.
 func (r report) compare(statements []*statement) (shown, lacking []*statement) {
 	for i, d := range r.streams {
 		b := r.bounds[i]

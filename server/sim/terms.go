@@ -6,8 +6,9 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// checkTerms checks the terms that clients were told. A term is a fencing token: it belongs to one claim, and no claim or
-// renewal returns a lower one afterwards. Only a view may be behind.
+// checkTerms checks the terms that clients were told. A term is a fencing token: it belongs to one claim, and no claim
+// or renewal returns a lower term afterwards. Only the statement view, which reads the writer as walle.writers does,
+// may show an outdated term.
 func checkTerms(statements []*statement, trusts []*trust) error {
 	claims := make(map[*statement]*engine.Claim)
 	for _, t := range trusts {
@@ -21,7 +22,8 @@ func checkTerms(statements []*statement, trusts []*trust) error {
 		for _, a := range told[b.stream] {
 			same := claims[a] == claims[b]
 			after := a.ended.order < b.began.order
-			// A view names only the process; a claim that begins later is a different claim.
+			// A view tells only the writer's name, not its claim. So equal names count as the same claim, unless b is a
+			// CLAIM that began after a had ended.
 			if a.verb == view || b.verb == view {
 				same = a.writer == b.writer && !(after && b.verb == claim)
 			}

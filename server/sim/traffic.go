@@ -8,14 +8,17 @@ import (
 )
 
 const (
-	// trafficFactor is how many times the needed bytes the lanes may carry.
+	// trafficFactor limits the bytes that the lanes (see lane.go) may carry, as a multiple of the bytes that were
+	// needed.
 	trafficFactor = 3
-	// trafficSlack is how many large entries they may carry beyond that, since a short run has few.
+	// trafficSlack is how many large entries the lanes may carry beyond that limit. A short run has few large entries,
+	// so a few repeats would otherwise exceed the limit.
 	trafficSlack = 8
 )
 
-// traffic counts the bytes of the entries that lanes deliver. A process needs each entry only once, however many
-// claims there are. So the count exposes a node that keeps giving up its claim and starting again.
+// traffic counts the bytes of the entries that lanes deliver. A process needs each entry only once, however many claims
+// there are. So a high count exposes a node that keeps giving up its claim, and transfers the same entries again for
+// each new claim.
 type traffic struct {
 	mu              sync.Mutex // guards the rest
 	got             map[arrival]bool

@@ -10,7 +10,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// isolation is how a transaction asks for the ends of its streams.
+// isolation is the consistency level with which a transaction asks where its streams end.
 type isolation int
 
 const (
@@ -21,13 +21,14 @@ const (
 	isolations // the number of isolation levels
 )
 
-// transaction pins streams as package reading does.
+// transaction pins streams as package pgfront/reading does. A pin is a snapshot of one stream, and a cut makes the pins
+// of several streams show the same point in time.
 type transaction struct {
 	*session
 	level      isolation
 	cut        *cut.Cut
 	pins       []*engine.Pin
-	unanswered bool // some question has found no majority
+	unanswered bool // a request for a stream's end has reached no majority
 	doubted    bool // it has accepted pins that may show different times
 }
 
@@ -37,7 +38,7 @@ func newTransaction(s *session, level isolation) *transaction {
 	return t
 }
 
-// pin returns an error where the transaction would fail.
+// pin adds streams to the transaction's cut. It returns an error if a real transaction would fail.
 func (t *transaction) pin(ctx context.Context, streams []state.Desc) error {
 	for attempts := (cut.Attempts{}); ; {
 		t.cut.Begin()

@@ -7,8 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// checkTrims demands that no disk has trimmed an entry before its time: a client has asked for the trim, or the entry is
-// beyond the stream's retention. An eviction needs an object that another node has read back.
+// checkTrims checks that no disk has trimmed an entry too early. A trim is allowed if a client has asked for it, or if
+// the entry is beyond the stream's retention. A replica may also evict an entry that is in an archived object, once
+// another node has read that object back.
 func (w *world) checkTrims(log *catalogLog) error {
 	_, recovered := w.history.catalogRecovered()
 	stages := log.stages(recovered)
@@ -52,8 +53,8 @@ func (w *world) mayTrim(d deletion, past []stage) bool {
 // entryBytes is the true size of each entry.
 const entryBytes int64 = 100
 
-// entryBytes is what the host's disk estimates for an entry. One disk may count too much, as a real one does for
-// data that are not compressed yet.
+// entryBytes is what the host's disk estimates for an entry. One disk may count too much, as a real disk does for data
+// that is not compressed yet.
 func (h *host) entryBytes() int64 {
 	if h.index+1 == h.world.weights.bloated {
 		return 3 * entryBytes

@@ -6,7 +6,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// view asks who writes the stream, as walle.writers does.
+// view asks for the stream's current writer and term, as walle.writers does.
 func (c *client) view() {
 	c.do(&statement{verb: view, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		d, err := c.session.stream(ctx, s.name, c.session.catalog.Stream)

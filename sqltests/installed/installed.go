@@ -1,13 +1,13 @@
 // Package installed finds the programs of other projects that tests need: PostgreSQL, its clients, drivers and
 // pools. It is the only place that knows where they are, and for which of their versions the tests are valid.
 //
-// The answers that are recorded in the tests are the truth, so go test passes with any PostgreSQL and with none. A
+// The tests compare with recorded answers, so go test passes with any version of PostgreSQL, and without PostgreSQL. A
 // test whose program is missing, or has a version that the test is not known to be valid for, is skipped with that
 // reason; go test -v shows it.
 //
-// With REQUIRE_INSTALLED=1 in the environment, as in CI, no such test is skipped. It fails if its program is
-// missing or cannot be valid, and it runs with a version that is merely not known yet, to show whether it can be
-// added.
+// With REQUIRE_INSTALLED=1 in the environment, as in CI, no such test is skipped. The test fails if its program is
+// missing, or has a version that cannot be valid. With a version that is only newer than the known ones, the test runs,
+// which shows whether that version can be added.
 //
 // To test it: go test ./sqltests/installed
 package installed

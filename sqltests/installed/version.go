@@ -14,8 +14,8 @@ type Versions struct {
 	major          int // if not 0, no other major version can become valid
 }
 
-// Reference returns the servers that give the recorded answers, and that WALLE can be compared with. Minor
-// releases differ too: they fix answers, and add settings.
+// Reference returns the server versions that give the recorded answers, and that WALLE can be compared with. The range
+// names minor releases, because those also fix answers and add settings.
 func Reference() Versions {
 	return Versions{oldest: version{15, 18}, newest: version{15, 20}, major: 15}
 }

@@ -51,8 +51,8 @@ func (r *referee) end(task string, err error) {
 
 var peerDown = regexp.MustCompile(`(?m)^walle_peer_up\{.*\} 0$`)
 
-// held returns the longest current wait of any session, and a description of each wait. A pod of the earlier release
-// is always excused, because it cannot call a peer whose DNS name is stale.
+// held returns the longest current wait of any session, and a description of each wait. A pod that runs the earlier
+// release is always excused, because that release cannot call a peer whose DNS name is stale.
 func (r *referee) held(ctx context.Context) (longest time.Duration, waits []string) {
 	metrics, err := r.access.metrics(ctx, r.pod)
 	if err != nil || peerDown.MatchString(metrics) || !r.pod.ready.Load() || r.pod.isOld() {

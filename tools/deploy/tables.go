@@ -22,13 +22,13 @@ const (
 	slots = 3
 	// roundPause is the time between two rounds of a session: an INSERT, or a RECEIVE with its ACK.
 	roundPause = 300 * time.Millisecond
-	// roundTimeout limits a round, including on a pod to which holdLimit does not apply.
+	// roundTimeout limits every round, even on a pod that is excused from holdLimit.
 	roundTimeout = 15 * time.Second
 )
 
 // tables is a workload in which every pod inserts rows into tables whose sequencers run on other pods, and processes
-// the rows as jobs. Unlike an append to a stream, this needs the connections for calls as well as those for
-// replication.
+// the rows as jobs. An append to a claimed stream needs only the nodes' connections for replication. This workload also
+// needs their connections for calls.
 //
 // Each new pod creates a table and inserts the first row, which makes that pod the table's sequencer. The table then
 // replaces the previous one in the pod's slot.
@@ -38,7 +38,7 @@ type tables struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
-	rolling atomic.Bool // holdLimit applies; in other steps, rows may also wait for replicas that move
+	rolling atomic.Bool // a rollout is under way, so holdLimit applies; in other steps, rows may wait for moving replicas
 
 	mu       sync.Mutex // guards what follows
 	inUse    [slots]string

@@ -3,7 +3,8 @@
 //
 //	go test ./tools/disasters -run . -v -args -megabytes 100
 //
-// TestFailover loses only the node of a sequencer, as often as -failovers says, and demands that no session notices.
+// TestFailover destroys only the node of a sequencer, and demands that no session notices. The flag -failovers says how
+// often it does so.
 //
 // To run all drills: go test ./tools/disasters -run .
 package disasters

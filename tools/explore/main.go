@@ -1,9 +1,9 @@
-// Command explore visits every state that the protocol can reach in small worlds (package
-// replication/explore), and says which scopes it has exhausted.
+// Command explore visits every state that the protocol can reach in small worlds (package replication/explore), and
+// says which scopes it has searched completely. A scope describes one small world, and limits what may happen in it.
 //
 //	go run ./tools/explore                    the default scopes: some minutes
 //	go run ./tools/explore -scope small       seconds
-//	go run ./tools/explore -scope deep        as long as -memory is enough
+//	go run ./tools/explore -scope deep        runs until -memory is used up
 //	go run ./tools/explore -scope "^duel$"    the scopes whose name matches
 //
 // If the protocol breaks a guarantee, the exit code is 1, and the command prints the shortest

@@ -1,8 +1,8 @@
 // Package fuzztest runs a fuzz target on thousands of inputs that are the same in every run.
 //
-// Go's fuzzer cannot be repeated: its inputs depend on the clock. A commit that passed it once may fail the next
-// time, so CI does not run it. The inputs here are variations of the target's seeds, and depend on nothing else.
-// go test -fuzz works as always, and is the tool for a long search.
+// A run of Go's fuzzer cannot be repeated, because its inputs depend on the clock. A commit that passed once may fail
+// the next time, so CI does not run that fuzzer. The inputs here are variations of the target's seeds, and depend on
+// nothing else. go test -fuzz works as always, and is the tool for a long search.
 //
 // To test it: go test ./tools/fuzztest
 package fuzztest
@@ -37,8 +37,8 @@ func (f *F) Add(args ...any) {
 	f.F.Add(args...)
 }
 
-// Fuzz runs the target on each seed and, in the same subtest, on that seed's variations. So a target should return
-// instead of calling Skip.
+// Fuzz runs the target on each seed and, in the same subtest, on that seed's variations. A call of Skip would also skip
+// the remaining variations, so a target should return instead.
 func (f *F) Fuzz(target any) {
 	f.Helper()
 	if testing.Short() || flag.Lookup("test.fuzz").Value.String() != "" {

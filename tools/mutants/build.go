@@ -15,8 +15,9 @@ import (
 	"strings"
 )
 
-// Compiling a mutant takes longer than catching it. So each hunter's program is built once, with its mutants in it, and
-// an environment variable turns one of them on. A function with a mutant begins with a changed copy of itself:
+// Compiling a mutant takes longer than catching it. So the program of each hunter (the simulator or test that has to
+// catch a mutant) is built only once, with all its mutants in it. An environment variable turns one mutant on. A
+// function with a mutant begins with a changed copy of itself:
 //
 //	func (r *Replica) cut(keep EntryID) error {
 //		if activeMutant == "its name" { return func() error { the changed body }() }
@@ -52,7 +53,8 @@ func (m *mutant) branch(text []byte) (offset int, statement string, err error) {
 	return 0, "", fmt.Errorf("mutant %q: it must change the body of one function of %s, and nothing else", m.name, m.file)
 }
 
-// mutate returns the files that hold the mutants, by path.
+// mutate returns the text of each source file with its mutants inserted, by path. It adds a file to each changed
+// package that declares activeMutant.
 func mutate(root string, chosen []mutant) (map[string][]byte, error) {
 	byFile := make(map[string][]mutant)
 	for _, m := range chosen {

@@ -17,10 +17,10 @@ type hunter int
 
 const (
 	seeds   hunter = iota // seeds of the simulator, from 1
-	scripts               // the tests of package replication: conversations and walks
+	scripts               // the tests of package replication: scripted conversations and random walks
 	stores                // seeds of the simulator with real stores
 	nodes                 // seeds of the simulator of whole nodes
-	worlds                // all states of small worlds, which are numbered like seeds
+	worlds                // the exhaustive search of package explore; a scope's number serves as the seed
 	shared                // seeds of the simulator of whole nodes, in small worlds with shared streams
 	senders               // the tests of package pgfront/logical
 	scenes                // the scripted tests of sequencers in the simulator of whole nodes
@@ -96,8 +96,8 @@ func (o *options) passes(m *mutant, seed int) bool {
 	return err == nil && len(out) == 0
 }
 
-// run runs the hunter of m, with the mutant named by the parameter active turned on. It returns the hunter's output,
-// or nil if the hunter found nothing.
+// run runs the hunter of m. The parameter active names the mutant to turn on, or is empty for the unchanged code. It
+// returns the hunter's output, or nil if the hunter found nothing.
 func (o *options) run(m *mutant, active string, first, last int) ([]byte, error) {
 	pkg, _ := m.program()
 	binary := o.programs[pkg]

@@ -3,7 +3,7 @@
 //
 //	go run ./tools/mutants               all of them; prints a table of what caught each
 //	go run ./tools/mutants -quick        those that the first few seeds catch
-//	go run ./tools/mutants -sample 3      a sample of those that are always caught soon
+//	go run ./tools/mutants -sample 3     a sample of those that are always caught soon
 //	go run ./tools/mutants -run lease    those whose name matches
 //	go run ./tools/mutants -in ^engine   those that the tests of these packages have to catch
 //

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// isCertain reports whether the mutant is always caught, and quickly. That is so if it has a scripted test, or if the
-// first seeds of the protocol's simulator catch it. With whole nodes or real stores, a seed does not always give the
-// same run.
+// isCertain reports whether the mutant is always caught, and quickly. That is the case if it has a scripted test, or if
+// the first seeds of the protocol's simulator catch it. The simulators with whole nodes or real stores do not count,
+// because there a seed does not always give the same run.
 func (m *mutant) isCertain() bool {
 	_, scripted := m.maybeTest()
 	return scripted || m.quick && m.hunter == seeds

@@ -1,6 +1,7 @@
 package main
 
-// asideMutants break the rule S11 of package sequencer. The function sequencerMutants fills in their remaining fields.
+// asideMutants break the rule S11 of package sequencer: a request that needs the archive is set aside, together with
+// the later requests of its session and of its keys. The function sequencerMutants fills in their remaining fields.
 func asideMutants() []mutant {
 	order, settled := inSim("TestAsideKeepsOrder"), inSim("TestAsideIsSettled")
 	return []mutant{

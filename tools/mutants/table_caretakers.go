@@ -1,7 +1,7 @@
 package main
 
-// caretakerMutants break the rules by which reads start a sequencer, and by which that sequencer hands its stream
-// over.
+// caretakerMutants break the rules for a caretaker, which is a sequencer that exists only because its node reads the
+// stream. The rules say when reads start a caretaker, and when it hands the stream over to a node that appends.
 func caretakerMutants() []mutant {
 	const rule = "steady reads get the lease, and are in nobody's way"
 	return []mutant{

@@ -1,6 +1,7 @@
 package main
 
-// claimingMutants break the claims of a session, which the simulator of whole nodes shares with pgfront.
+// claimingMutants break how a session manages its claims. The simulator of whole nodes uses the same code for that as
+// pgfront.
 func claimingMutants() []mutant {
 	const dir = "pgfront/claiming"
 	return []mutant{

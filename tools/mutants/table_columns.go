@@ -1,6 +1,7 @@
 package main
 
-// tableColumnMutants confuse the columns of a table: their numbers, their names, and the moments of their values.
+// tableColumnMutants confuse the columns of a table: their numbers, their names, and the time at which their values are
+// computed.
 func tableColumnMutants() []mutant {
 	const same, meant = "every client gets PostgreSQL's rows", "a value goes into the column that its client means"
 	scripts := test{"pgfront", "^TestTableScripts$"}

@@ -1,6 +1,7 @@
 package main
 
-// counterMutants break the counters and the checks of tables.
+// counterMutants break the counters (serial columns) and CHECK constraints of tables. They also break witnesses. A
+// witness is a row with a generated value, whose presence in the log proves that its request was appended.
 func counterMutants() []mutant {
 	failover, set, recovered := inSim("TestCounterFailsOver"), inSim("TestCounterIsSet"), inSim("TestCounterIsRecovered")
 	quiet, archived, another := inSim("TestCounterOutlastsClaim"), inSim("TestCounterIsArchived"), inSim("TestWitnessOfAnother")

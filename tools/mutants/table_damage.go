@@ -2,7 +2,8 @@ package main
 
 // damageMutants make a node misjudge which entries its disk has lost.
 func damageMutants() []mutant {
-	// With this mutant, the search asks only this node's disk, which skips a hole without reporting it.
+	// The first two mutants replace the code in checked with the code in skipping. A search by time then asks only this
+	// node's disk, and skips an unreadable entry without reporting it.
 	const checked = "scan := e.newScanner(one, Bounds{First: id, Commit: id})"
 	const skipping = "if _, gap := e.Lacks(one); !gap && e.cfg.Storage.Read(replication.Read{Stream: req.Stream, From: id, To: id}).Err != nil {\nreturn 0, nil\n}\n" + checked
 	const rests = "no entry is trimmed before its time"

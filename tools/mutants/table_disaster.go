@@ -25,7 +25,8 @@ func formatMutants() []mutant {
 	}
 }
 
-// lastBackupMutants record the wrong backups in the cluster.
+// lastBackupMutants make the cluster record a wrong last backup, or break the pruning, verifying and fetching of
+// backups.
 func lastBackupMutants() []mutant {
 	const backup = "cmd/walle/backup"
 	return []mutant{

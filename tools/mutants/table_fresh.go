@@ -1,6 +1,6 @@
 package main
 
-// freshMutants break the search for the end of a stream.
+// freshMutants break how a read finds the current end of a stream, so that the read is stale or waits needlessly.
 func freshMutants() []mutant {
 	const fresh = "a read promptly sees what was acknowledged or read"
 	return []mutant{

@@ -1,7 +1,8 @@
 package main
 
-// furtherMutants break the further keys of package sequencer, and its rule S16. The function sequencerMutants fills in
-// their remaining fields.
+// furtherMutants break further keys, which are a table's unique keys besides its main key. They also break the rule S16
+// of package sequencer: a request waits for a transaction block that has checked one of its keys. The function
+// sequencerMutants fills in their remaining fields.
 func furtherMutants() []mutant {
 	const unique = "keys are unique"
 	changes, rivals := inSim("TestFurtherKeyComesAndGoes"), inSim("TestRivalWaits")

@@ -1,6 +1,6 @@
 package main
 
-// holderMutants let a RENAME or DROP overlook a writer, or see one that does not exist.
+// holderMutants let a RENAME or DROP overlook a writer, or see a writer that does not exist.
 func holderMutants() []mutant {
 	shifting := test{"engine/status", "^TestHoldersOfShiftingLease$"}
 	return []mutant{

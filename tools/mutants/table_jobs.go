@@ -1,6 +1,7 @@
 package main
 
-// jobMutants break the search for a poisonous entry, the cancelling of a running one, and the options of a restore.
+// jobMutants break the search for a poison job, the cancellation of a running job, and the options that a restore
+// keeps.
 func jobMutants() []mutant {
 	const dir = "consumer/queue"
 	queue := func(name string) test { return test{dir, "^Test" + name + "$"} }

@@ -40,7 +40,8 @@ func journalMutants() []mutant {
 	}
 }
 
-// checkpointMutants break the rules by which the store hands the journal over to Pebble (S1 to S4).
+// checkpointMutants break the rules by which the store moves changes from its journal into Pebble (S1 to S5 in
+// engine/store/doc.go).
 func checkpointMutants() []mutant {
 	const store = "engine/store"
 	return []mutant{

@@ -1,6 +1,7 @@
 package main
 
-// livenessMutants let a fault in a minority of the nodes block the majority, or make the delayed work unsafe.
+// livenessMutants let a fault in a minority of the nodes block the majority, or break the safety of work that is
+// delayed by such a fault.
 func livenessMutants() []mutant {
 	const progress, upkeep = "progress", "engine/upkeep"
 	return []mutant{

@@ -1,6 +1,7 @@
 package main
 
-// lookUpMutants break the shortcuts of small statements: the followers' reader, kept blocks and plans, early answers.
+// lookUpMutants break the fast paths of small statements: the reader that followers share, the caches of index blocks,
+// entries and plans, and the sequencer's early answers.
 func lookUpMutants() []mutant {
 	const sameEntries, sameAnswers = "a look-up returns what a scan does", "a client cannot tell a kept plan from a new one"
 	followers, plans := test{"keys", "^TestFollowers$"}, test{"pgfront", "^TestKeptPlans_Slow$"}

@@ -1,7 +1,7 @@
 package main
 
-// nearnessMutants make a node fetch entries from far away, let a near node delay reads, or claim that a loss is
-// harmless.
+// nearnessMutants make a node fetch entries from far away, let a near node delay reads, or make the monitoring report
+// that a dangerous loss of nodes would be harmless.
 func nearnessMutants() []mutant {
 	const near, majority = "nearness", "a healthy majority is enough"
 	read, follow := test{"engine", "^TestReadFromNearest$"}, test{"engine", "^TestFollowBesideMemberThatIsBehind$"}

@@ -1,6 +1,7 @@
 package main
 
-// partitionMutants break the replicas of package client, and the nodes' support for thousands of such replicas.
+// partitionMutants break the replicated state machines of package client (client.Replica), and the nodes' support for
+// thousands of them.
 func partitionMutants() []mutant {
 	const (
 		dir      = "client"

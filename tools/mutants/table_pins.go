@@ -1,6 +1,7 @@
 package main
 
-// pinMutants break the rules of pins, of hidden entries, and of cuts.
+// pinMutants break consistent reads. They break pins (a reader's snapshot of one stream), hidden entries (trimmed
+// entries that are kept for running readers), and cuts (pins of several streams at the same point in time).
 func pinMutants() []mutant {
 	const existed, hidden = "a read shows a state that has existed", "a trim disturbs no reader"
 	return []mutant{

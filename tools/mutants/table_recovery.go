@@ -1,6 +1,6 @@
 package main
 
-// recoveryMutants break the choice of a log, and its recovery.
+// recoveryMutants break how a new claim chooses the log to continue from, and how it recovers that log's tail.
 func recoveryMutants() []mutant {
 	return []mutant{
 		{name: "the longest log is chosen, not that of the highest term", file: "recovery.go", rests: "I5",

@@ -1,6 +1,6 @@
 package main
 
-// regionalMutants make a node promise more than it can do in a region that is cut off.
+// regionalMutants make a node in a cut-off region report that it can serve when it cannot.
 func regionalMutants() []mutant {
 	const dir, file, rests = "monitor/health", "independent.go", "ready is a promise"
 	return []mutant{

@@ -1,6 +1,6 @@
 package main
 
-// slowMutants bring back timeouts that are too short for a slow link or disk, and needless transfers of data.
+// slowMutants make timeouts too short for a slow link or disk, or cause needless transfers of data.
 func slowMutants() []mutant {
 	const progress, traffic, outflow, grpcnet = "progress", "bytes are needed", "replication/outflow", "replication/grpcnet"
 	scene := func(run string) test { return test{"replication/sim", run} }

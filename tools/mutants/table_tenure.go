@@ -1,7 +1,7 @@
 package main
 
-// tenureMutants break the promises about leaders: a healthy one stays, a free stream gets one, and a hung one is
-// replaced.
+// tenureMutants break the guarantees about leaders: a healthy leader stays, a free stream gets a leader, and a hung
+// leader is replaced.
 func tenureMutants() []mutant {
 	script := func(name string) test { return test{"replication", "TestConversations/" + name} }
 	scene := func(name string) test { return test{"server/sim", "^" + name + "$"} }

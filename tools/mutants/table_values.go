@@ -1,6 +1,7 @@
 package main
 
-// valueMutants make a query evaluate an expression too often or too seldom, or keep a value that is only borrowed.
+// valueMutants make a query evaluate an expression too often or too seldom, or keep a value whose memory will be
+// reused.
 func valueMutants() []mutant {
 	const rests = "an expression has one value for each row"
 	scripts := test{"query", "^TestScripts$"}

@@ -1,10 +1,11 @@
-// Command neighbours measures what one role's load does to the appends of another role's leader.
+// Command neighbours measures how one role's load, called a neighbour, affects the appends of another role's leader.
 //
 //	go build -o walle ./cmd/walle && go run ./tools/neighbours -walle ./walle [NEIGHBOUR…]
 //
-// The leader has a lease of 2 s, renews it itself, and makes 100 small appends a second. Each neighbour runs twice: against
-// the leader's node, and as a control against an unrelated cluster on the same machine. So the comparison leaves out what
-// any load does to the machine's processors and disk. The exit code is 1 if a target is missed.
+// The leader has a lease of 2 s, renews it itself, and makes 100 small appends a second. Each neighbour runs twice:
+// against the leader's node, and as a control against an unrelated cluster on the same machine. Both runs load the
+// machine's processors and disk, so the difference shows only the effect of sharing a node. The exit code is 1 if a
+// target is missed.
 //
 // It has no tests. To check that it builds: go test ./tools/neighbours
 package main

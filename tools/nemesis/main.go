@@ -3,7 +3,7 @@
 //
 //	go run ./tools/nemesis [SCHEDULE] [-workloads LIST] [-faults LIST] [flags]
 //
-// docs/internals/nemesis.md describes them, and package campaign how to add one.
+// docs/internals/nemesis.md describes the workloads, faults and schedules. Package campaign says how to add more.
 //
 // Every server has its own network namespace, and every node its own file system in memory. Without root, they run on
 // loopback and in plain directories, and faults that need more are left out.

@@ -142,7 +142,7 @@ func (w *worker) mutant(n int64, statement *node, d difference) {
 const (
 	same    = ""
 	refused = "refused"
-	// undecided says that there is no difference, and no rows to compare either.
+	// undecided says that no difference was found, but that there were no rows to compare.
 	undecided = "undecided"
 )
 
@@ -151,7 +151,7 @@ var decides = map[string]bool{"CASE": true, "CASE of a value": true, "COALESCE":
 
 // explain finds out whether the two sides differ only in which parts of the statement they evaluate. That is the case
 // if one side's error comes from a part, and the other side has the same error when that part runs alone. explain then
-// changes d.kind.
+// renames d.kind to say so.
 func (w *worker) explain(ctx context.Context, statement *node, d *difference) error {
 	if w.panel != nil || d.theirs.code == d.ours.code || d.ours.code == "XX000" || d.ours.code == "57014" {
 		return nil
@@ -223,7 +223,7 @@ func (d *difference) classify(messages bool) string {
 		return "takes for ever"
 	case b.isRefused() && a.code != "0A000":
 		return refused
-	// PostgreSQL has hit its size limit, so accept any error from WALLE. WALLE's limits have different codes, and it
+	// PostgreSQL has hit its size limit, so accept any error from WALLE. WALLE's limits have different codes, and WALLE
 	// may meet another error first.
 	case a.isTooLarge() && b.code != "":
 		return same

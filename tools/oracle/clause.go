@@ -44,8 +44,8 @@ func (g *generator) clauses() *node {
 	})
 }
 
-// lateralOn returns " on true" or nothing, at random. A LEFT JOIN needs it, and with other joins both sides must
-// reject it.
+// lateralOn returns " on true" or nothing, at random. A LEFT JOIN needs that clause. After the other joins, both WALLE
+// and PostgreSQL must reject it.
 func (g *generator) lateralOn() *node { return text(pick(g, []string{"", " on true"})) }
 
 // using returns a join with USING.

@@ -8,7 +8,7 @@
 //	go run ./tools/oracle -listed               also show the differences that are listed
 //	go run ./tools/oracle -coverage             also list the functions that were not called with values
 //	go run ./tools/oracle -mutate 'sqltests/slt/query/*.slt'
-//	                                            tokens of these queries exchanged: reaches more, and has to be read
+//	                                            swaps tokens among these queries: covers more, but read the findings yourself
 //	go run ./tools/oracle -walle ./walle        random columns, rows and queries on a stream of that program, and
 //	                                            on a table; -only prints the statements that make a case's stream
 //	go run ./tools/oracle -walle ./walle -transactions -n 1000
@@ -18,7 +18,7 @@
 //	go run ./tools/oracle -walle ./walle -plans [-released ./walle-0.6]
 //	                                            nested, correlated, volatile and long recursive queries, each also without
 //	                                            the planner's steps and with a small work_mem;
-//	                                            errors and warnings beside that release's
+//	                                            -released compares errors and warnings with that release's
 //	go run ./tools/oracle -walle ./walle -indexes
 //	                                            random indexes on random streams, also trimmed, archived and beside a writer;
 //	                                            the plain plan takes the place of PostgreSQL
@@ -34,17 +34,15 @@
 //	go run ./tools/oracle a.sql b.sql           PostgreSQL runs these files; every SELECT in them is answered
 //	                                            here too, over PostgreSQL's tables
 //
-// A difference is shrunk to a small statement and counted under its kind. Kinds that stand
-// in listed.tsv are known and have a reason, which docs/sql/compatibility.md gives too. The exit code is
-// 1 if there is any other.
+// A difference is shrunk to a small statement and counted under its kind. The kinds in listed.tsv are known. Each has a
+// reason, which docs/sql/compatibility.md gives too. The exit code is 1 if there is any other kind of difference.
 //
-// catalog.go chooses what may be called, literal.go has the values, expression.go and
-// statement.go and correlated.go make statements, postgres.go and local.go answer them, campaign.go runs and
-// compares, shrink.go makes cases small. script.go runs files, mutant.go changes
-// queries that there are. table.go makes columns and rows, and streams.go runs them. interleaving.go makes transactions,
-// transactions.go runs them, and judge.go says which answers are valid. nested.go makes queries from the grammar in
-// nested_forms.go, and plans.go runs them over the streams of fixture.go. distort.go makes statements invalid, and
-// survival.go runs those. migrations.go makes and runs transactions with DDL.
+// catalog.go chooses what may be called, literal.go has the values, expression.go and statement.go and correlated.go
+// make statements, postgres.go and local.go answer them, campaign.go runs and compares, shrink.go makes cases small.
+// script.go runs files, mutant.go mutates existing queries. table.go makes columns and rows, and streams.go runs them.
+// interleaving.go makes transactions, transactions.go runs them, and judge.go says which answers are valid. nested.go
+// makes queries from the grammar in nested_forms.go, and plans.go runs them over the streams of fixture.go. distort.go
+// makes statements invalid, and survival.go runs those. migrations.go makes and runs transactions with DDL.
 //
 // To test it: go test -run . ./tools/oracle
 package main

@@ -69,7 +69,7 @@ func (f *findings) add(known listed, n int64, small *node, d difference) {
 	if k.example == "" || len(example) < len(k.example) {
 		k.example = example
 	}
-	if k.count == 1 && reason == "" { // print it at once, so that nobody has to wait for the campaign's end
+	if k.count == 1 && reason == "" { // print it at once, without waiting for the campaign's end
 		fmt.Fprintf(os.Stderr, "case %d: %s\n%s\n", n, name, example)
 	}
 }

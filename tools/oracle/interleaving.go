@@ -28,9 +28,9 @@ var shapes = []shape{
 	{"table RELATION " + furtherKey, furtherKey, "(k, v)", "(%v, %v)", " on conflict do nothing"},
 }
 
-// furtherKey defines a table with k in a further key, that is, a unique key besides the primary key. The steps run one
-// at a time, so an INSERT that conflicts with an open transaction waits until that transaction's hold on the key
-// expires.
+// furtherKey defines a table with k in a further key, that is, a unique key besides the primary key. An open
+// transaction reserves such a key for a limited time. The steps run one at a time, so the transaction cannot end while
+// a conflicting INSERT waits. The INSERT therefore waits until the reservation expires.
 const furtherKey = "(id serial primary key, k int, v int, part text default 'p', unique (k, part))"
 
 const (

@@ -16,8 +16,9 @@ import (
 // rows that others have committed since, and the transaction's own rows. Then PostgreSQL runs the step, and must give
 // the same answer as WALLE. A snapshot begins with the first read, as if the transaction had begun then.
 //
-// WALLE may refuse a step instead, if another session has committed rows during the transaction. A SERIALIZABLE
-// transaction that commits rows must also get the same answers when it runs alone at the moment of its commit.
+// Instead of giving that answer, WALLE may refuse a step if another session has committed rows during the transaction.
+// A SERIALIZABLE transaction that commits rows must also get the same answers when it runs alone at the moment of its
+// commit.
 type judge struct {
 	name        string // the name of the stream and of the table
 	shape       shape

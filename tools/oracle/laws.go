@@ -95,7 +95,8 @@ func (q lawQuery) over(indexes int) string {
 	return "select " + q.result + " from " + stream + strings.Join(q.tables, ", "+stream) + " where " + strings.Join(q.conds, " and ")
 }
 
-// laws runs the campaign, alternately on the streams' member and on a node without a replica.
+// laws runs the campaign. The cases alternate between the node that has the streams' only replicas and a node that has
+// none.
 func (c *campaign) laws(ctx context.Context, program string, out io.Writer) (err error) {
 	nodes, err := startNodes(ctx, program, 2)
 	if err != nil {
@@ -179,8 +180,8 @@ func (m *measured) run(ctx context.Context, node *postgres) error {
 	return err
 }
 
-// fewEntries is the minimum that a query is counted as reading, because an index on ranges cannot tell apart the
-// entries of one summary.
+// fewEntries is the least number of entries that a query is counted as reading. A range (BRIN) index has one summary
+// for a whole run of entries, so a query may have to read the whole run to find one entry.
 const fewEntries = 256
 
 func (m measured) beside(other measured) error {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// nesting generates queries of many shapes over few types. They have subqueries, joins and WITH queries at every place
-// and depth, and any expression may read any enclosing row. Every relation has the columns entry_id, appended_at, k
-// and x, so all forms can be combined.
+// nesting generates queries of many shapes over few types. The queries have subqueries, joins and WITH queries at every
+// place and depth, and any expression may read any enclosing row. Every relation has the columns entry_id, appended_at,
+// k and x, so all forms can be combined.
 //
 // A nesting value is the scope at one place in the query. It is passed by value, and its slices are never changed.
 type nesting struct {
@@ -21,7 +21,7 @@ type nesting struct {
 	outer     []string // the aliases of the enclosing queries
 }
 
-// fill turns a form into a node. It replaces each word in braces with a random part.
+// fill turns a form, which is a template of SQL, into a node. It replaces each word in braces with a random part.
 func (s nesting) fill(form string, simpler ...string) *node {
 	n := &node{simpler: simpler, open: true}
 	for {

@@ -69,8 +69,8 @@ func (n *node) replaced(old, with *node) *node {
 	return &out
 }
 
-// closed returns the tree with every column replaced by a literal of its type. The argument is the index of the
-// literal to use, where 0 is the simplest.
+// closed returns the tree with every column replaced by a literal of its type. The parameter behind is the index of the
+// literal to use. Literal 0 is the simplest.
 func (n *node) closed(behind int) *node {
 	if n.label == "column" {
 		list := literals[n.t]

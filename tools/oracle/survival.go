@@ -25,8 +25,8 @@ const (
 	// fault does not hide the others.
 	mostFaults  = 50
 	leaderLease = 5 * time.Second
-	// A statement runs with this statement_timeout. Its answer has to arrive within the time patience, even on a busy
-	// machine.
+	// Each statement runs with the statement_timeout in survivorTimeout. The constant patience is the time within which
+	// its answer has to arrive, even on a busy machine.
 	survivorTimeout, patience = "set statement_timeout = '200ms'", 20 * time.Second
 )
 
@@ -205,7 +205,7 @@ func (s *survival) try(ctx context.Context, session, pg *postgres, sql string) e
 	if ours.code == "XX000" {
 		keepShortest(s.internal, ours, sql)
 	}
-	// Count only these errors. The others depend on which rows are evaluated.
+	// Count only errors of class 42 and 0A000. Other errors depend on which rows are evaluated.
 	if strings.HasPrefix(theirs.code, "42") || theirs.code == "0A000" {
 		keepShortest(s.accepted, theirs, sql)
 	}

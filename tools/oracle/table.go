@@ -18,8 +18,8 @@ type table struct {
 
 type tableColumn struct {
 	column
-	// The field good lists values that the column has accepted. A statement tries one new value, so it has at most one
-	// error.
+	// The field good lists values that the column has accepted. A statement tries only one new value, and takes all
+	// others from these lists. So it has at most one error.
 	good []string
 }
 

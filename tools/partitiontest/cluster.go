@@ -1,6 +1,7 @@
 // Package partitiontest starts three real nodes, of which a test can cut one off from the others. Clients still reach all of them.
 //
-// The nodes reach each other through proxies, which find out from /proc who is calling. So it needs Linux, but no root.
+// The nodes reach each other through proxies, which find the calling process in /proc. So the package needs Linux, but
+// not root.
 //
 // It has no tests of its own. To run the tests that use it: go test -run . ./client/scenarios ./cmd/walle
 package partitiontest

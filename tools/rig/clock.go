@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// OffsetClocks returns a patch of cmd/walle that sets the clock of each named node ahead. Processes of one machine
-// cannot have different times of day otherwise.
+// OffsetClocks returns a patch of cmd/walle that sets the clock of each named node ahead. A patch is needed because all
+// processes of one machine share the time of day.
 func OffsetClocks(ahead map[string]time.Duration) *Patch {
 	micros := make(map[string]int64)
 	for name, by := range ahead {

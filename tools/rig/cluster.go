@@ -101,8 +101,8 @@ func (c *Cluster) Clone(original *Node, host *Host, disk *Disk) *Node {
 	return n
 }
 
-// Introduce puts the current addresses of the other nodes into the flags of a node that is down. Later changes of the
-// cluster make those flags stale, as they would a configuration file.
+// Introduce puts the current addresses of the other nodes into the flags of a node that is down. Like a real
+// configuration file, those flags become stale when the cluster changes later.
 func (c *Cluster) Introduce(n *Node) {
 	var founders, others []*launch.Node
 	for i, other := range c.Nodes {

@@ -123,7 +123,7 @@ func (d *Disk) removeLocked(filler string) {
 }
 
 // FillUpTo fills the disk until only the given number of bytes is free. Call free to release the space, even after an
-// error. Unlike Fill, FillUpTo does not excuse a node's exit.
+// error. A node may exit because of Fill, but an exit during FillUpTo counts as a failure.
 func (d *Disk) FillUpTo(left int64) (free func(), err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -167,7 +167,7 @@ func (d *Disk) WasFilled() bool {
 	return d.fills+d.partialFills > 0 || min(time.Since(d.freed), time.Since(d.partlyFreed)) < recently
 }
 
-// WasFull reports whether the disk is full, or was a moment ago.
+// WasFull reports whether Fill is in effect, or ended a moment ago.
 func (d *Disk) WasFull() bool {
 	const justNow = 5 * time.Second // a process that saw it full may take a while to end
 	d.mu.Lock()

@@ -123,7 +123,7 @@ func (s *Server) ended(code int) (held bool) {
 	return s.holds > 0
 }
 
-// change calls f under the lock, and wakes whoever waits for a change.
+// change calls f under the lock, and wakes the goroutines that wait for a change.
 func (s *Server) change(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 const rounds = 5
 
 // measureConsumers measures many consumers of one stream: what they cost without readers, with idle readers, and for
-// each ACK. For comparison, the same sessions first make as many ACKs for one consumer each.
+// each ACK. For comparison, the sessions first send the same total number of ACKs with only one consumer each.
 func (m *measurement) measureConsumers(ctx context.Context) error {
 	var conns []*pgx.Conn
 	for s := range sessions {

@@ -71,8 +71,8 @@ type checker struct {
 	errors []error
 }
 
-// check checks the types of one package. Of a dependency it reads only the declarations, and ignores the errors, which
-// are caused by the missing C code.
+// check checks the types of one package. For a dependency, it checks only the declarations. It ignores a dependency's
+// errors, which are caused by the missing C code.
 func (c *checker) check(p listed) {
 	var files []*ast.File
 	for _, name := range slices.Concat(p.GoFiles, p.CgoFiles) {

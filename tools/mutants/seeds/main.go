@@ -1,6 +1,6 @@
-// Command seeds runs seeds of package replication/sim, one after the other. It stops at the
-// first failing seed, and prints the seed and the checker. Command mutants builds it from
-// broken code.
+// Command seeds runs seeds of package replication/sim, one after the other. It stops at the first failing seed, and
+// prints the seed and the checker that failed. Command mutants builds this program with deliberate bugs in the
+// protocol, to check that the simulator finds them.
 //
 // To test the simulator itself: go test ./replication/sim
 package main

@@ -1,6 +1,6 @@
-// Command stores runs seeds of package replication/sim on real stores, one after the other. It
-// stops at the first failing seed, and prints the seed and the checker. Command mutants builds
-// it from broken code.
+// Command stores runs seeds of package replication/sim on real stores, one after the other. It stops at the first
+// failing seed, and prints the seed and the checker that failed. Command mutants builds this program with deliberate
+// bugs in the store, to check that the simulator finds them.
 //
 // To test the simulated stores: go test ./engine/store/storesim
 package main

@@ -1,6 +1,7 @@
-// Command worlds exhausts the small scopes of package replication/explore, one after the other.
-// It stops when the protocol breaks a guarantee, and prints the number of the scope and the
-// guarantee. Command mutants builds it from broken code.
+// Command worlds model-checks the protocol with package replication/explore. It visits every reachable state of each
+// scope in explore.Small. A scope describes a tiny cluster, and limits what may happen in it. At the first state that
+// violates a guarantee, the command prints the scope's number, the guarantee and the steps to that state, and exits.
+// Command mutants builds this program with deliberate bugs in the protocol, to check that the search finds them.
 //
 // To test the search itself: go test ./replication/explore
 package main

@@ -31,8 +31,8 @@ func killStore(s *Scene) (Strike, error) {
 	return Strike{What: "the store is killed", Heal: func() error { return s.Store.Server.Start(s.Operator.Context) }}, nil
 }
 
-// useArchive configures the run's archive in the cluster, and sets the streams' local limits. It does nothing if the
-// run has no archive, or has already configured it.
+// useArchive configures the run's archive in the cluster, and sets the streams' local limits, beyond which entries are
+// evicted to the archive. It does nothing if the run has no archive, or has already configured it.
 func (r *Run) useArchive(ctx context.Context) (err error) {
 	options := "archive_delete_after = '2s'"
 	switch {
@@ -68,7 +68,8 @@ func (s Stream) limit() []string {
 }
 
 // judgeArchive returns an error unless archiving still works after the faults, and the clients have really read from
-// the archive. It must run before the workloads' final reads, which would otherwise count as such reads.
+// the archive. It must run before the workloads' final checks, whose reads would otherwise count as the clients' reads
+// from the archive.
 func (r *Run) judgeArchive(ctx context.Context) error {
 	const (
 		behind = `SELECT format('%s has entries %s to %s on its nodes', name, first_local_entry_id, tail_entry_id)

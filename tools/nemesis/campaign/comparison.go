@@ -14,9 +14,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// These are the only excuses for a failed leader that are based on measurements. They apply only on a bad day (see
-// badDays), and compare the leader with the plainLoop on its node. In a lapse, that loop's lease has run out. In a
-// close call, it nearly has.
+// On a bad day (see badDays), a leader's failure may be excused if the plainLoop on the same node had trouble too.
+// These are the two kinds of trouble. In a lapse, the loop's lease has run out. In a close call, it nearly has. No
+// other excuse is based on measurements.
 const (
 	plainLapse = "a lapse of the plain loop"
 	closeCall  = "a close call of the plain loop"
@@ -110,8 +110,8 @@ func (r *Run) locateLeaders(ctx context.Context, conn *pgx.Conn) {
 	}
 }
 
-// plainLoop is a minimal leader that only claims and renews, as in docs/guide/leader.md. It serves as a baseline:
-// where it keeps its lease, the real clients have to keep theirs too.
+// plainLoop is a minimal leader that only claims and renews, as in docs/guide/leader.md. It serves as a baseline: if it
+// keeps its lease on a node, the real clients on that node have to keep theirs too.
 type plainLoop struct {
 	run    *Run
 	node   *rig.Node
@@ -128,9 +128,9 @@ func (l *plainLoop) claim(ctx context.Context) (err error) {
 		"CLAIM STREAM "+l.stream+" WITH (renew = 'client')")(ctx, l.conn)
 }
 
-// renew keeps renewing the lease, and records each lapse and each close call. The node's other leaders renew at
-// different moments, up to a tenth of the lease earlier. A renewal that is queued behind an append waits for another
-// twentieth. So the loop records a lapse early, by the sum of these two margins, before its own lease runs out.
+// renew keeps renewing the lease, and records each lapse and each close call. The node's other leaders may lose their
+// leases before this loop does: their last renewal may be older by a tenth of the lease, and a renewal that is queued
+// behind an append waits for another twentieth. So the loop records a lapse that much before its own lease runs out.
 func (l *plainLoop) renew(ctx context.Context) {
 	defer rig.HangUp(l.conn)
 	r, timers := l.run, make(map[time.Duration]*time.Timer) // keyed by how early each timer fires

@@ -2,7 +2,7 @@
 // nothing of the others:
 //
 //   - A [Workload] has clients, and judges what they were told.
-//   - A [Fault] breaks something, and mends it. fault.go lists those of the cluster; a [Service] gets the same ones for
+//   - A [Fault] breaks something, and mends it. fault.go lists the cluster's faults; a [Service] gets the same ones for
 //     its processes, and a workload may add more.
 //   - A [Schedule] decides which faults strike when, and what an [Operator] does meanwhile.
 //

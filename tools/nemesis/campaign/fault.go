@@ -14,7 +14,7 @@ type Fault struct {
 	Name    string
 	Lane    Lane
 	Strike  func(*Scene) (Strike, error)
-	Prepare func(*Scene) error // a first step that would take long during other faults; may be nil
+	Prepare func(*Scene) error // runs before Strike, for work that would take long during other faults; may be nil
 }
 
 // A Lane is a group of faults of which only one is in effect at a time. In a storm, the faults of different lanes
@@ -36,7 +36,7 @@ const (
 type Strike struct {
 	What string
 	Hits []*rig.Server // the affected servers; the run times the recovery of each Progress that one of them leads
-	Heal func() error  // ends the fault, even if the fault returned an error; nil if the fault is already over
+	Heal func() error  // ends the fault, and is called even after an error; nil if the fault is already over
 }
 
 // Surely returns a function for Strike.Heal that calls the given functions, and cannot fail.

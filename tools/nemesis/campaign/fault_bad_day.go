@@ -12,12 +12,13 @@ import (
 	"github.com/walle-log/walle/tools/rig/network"
 )
 
-// badDays returns the faults named bad-*. On a bad day, everything is slower than the manual's promises allow, and
-// nodes pause as well. A plainLoop on each node then serves as the baseline: while that loop keeps its lease, no other
-// leader on the node may lose its claim.
+// badDays returns the faults named bad-*. On a bad day, disks or links are so slow that the manual's promises about
+// leaders do not apply, and nodes pause as well. A plainLoop on each node then serves as the baseline: while that loop
+// keeps its lease, no other leader on the node may lose its claim.
 //
-// bad-freeze stops a node for so long that no plain loop survives. But its disks are fast enough for a leader to move
-// to another node, even before "walle lead" stops its command. So all real leaders have to stay.
+// bad-freeze stops a node for so long that its plain loop loses the lease. That loss excuses no leader, because in this
+// fault the disks are fast enough for a leader to move to another node, even before "walle lead" stops its command. So
+// all real leaders have to keep their claims.
 
 func (r *Run) badDays() (faults []Fault) {
 	add := func(possible bool, name string, stop func(*Scene, context.Context), slow func(*Scene) Strike) {
@@ -32,8 +33,9 @@ func (r *Run) badDays() (faults []Fault) {
 	return faults
 }
 
-// badSync returns how long a sync takes on a bad day. Consecutive seeds rotate through three ranges. In the first,
-// clients can move to another node in time. In the second, only a lucky move succeeds. The third is wide.
+// badSync returns how long a sync takes on a bad day. Consecutive seeds rotate through three ranges. In the first
+// range, clients can move their claims to another node in time. In the second, only a lucky move succeeds. The third
+// range is wide, from 4 to 30 percent of the lease.
 func (s *Scene) badSync() time.Duration {
 	percent := s.Lease / 100
 	switch s.Seed % 3 {

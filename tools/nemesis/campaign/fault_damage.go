@@ -18,7 +18,7 @@ import (
 
 // damage flips bits in the files that hold one node's entries, while the node runs or is off. Then it reads one stream
 // on that node, so that the node finds some of the damage but not all. The fault ends only when the operator has
-// repaired the node, because a second damaged disk might hold the last copies.
+// repaired the node, because otherwise the next fault might damage the last intact copies on another disk.
 func damage(s *Scene) (Strike, error) {
 	n := s.someNode()
 	n.Damaged.Store(true)

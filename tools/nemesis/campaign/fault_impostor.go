@@ -14,7 +14,8 @@ import (
 // The faults of this file start an impostor: a process that has the name of a node, but has
 // forgotten what that node has promised and acknowledged. It must never serve.
 
-// clone starts a copy of a node's data directory on another host, beside the node.
+// clone starts a second process on another host, with a copy of a node's data directory, while the original node keeps
+// running.
 func clone(s *Scene) (Strike, error) {
 	twin := s.Cluster.Clone(s.snapshot.of, s.cloneHost, s.snapshot.disk)
 	unwatch := s.watchImpostor(twin, "the clone of "+twin.Name)
@@ -25,7 +26,7 @@ func clone(s *Scene) (Strike, error) {
 	}}, nil
 }
 
-// wipeAndRestart loses the disk of a node, which then starts with its usual flags, as a pod does.
+// wipeAndRestart empties the disk of a node, and restarts the node with its usual flags, as happens to a pod.
 func wipeAndRestart(s *Scene) (Strike, error) {
 	return s.impersonate(s.someNode(), nil, "starts with an empty directory")
 }
@@ -152,8 +153,8 @@ func (o *Operator) awaitRemembered(n *rig.Node) error {
 	return o.Everywhere(what, heard) // ask again, because a node that was killed meanwhile may have forgotten what it saw
 }
 
-// advance makes a node acknowledge an entry. The workloads may never cause that, because the node may have no
-// replicas.
+// advance makes a node acknowledge an entry, so that earlier snapshots of its disk become outdated. The workloads alone
+// may not do that, because the node may have no replicas.
 func (o *Operator) advance(n *rig.Node) error {
 	return o.Anywhere("append on "+n.Name, rig.Exec(
 		fmt.Sprintf("CREATE STREAM IF NOT EXISTS advance WITH (members = '{%s}', lease = '2s')", n),

@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// The faults of this file move replicas. Most do not wait for the copies, so the next fault, which
-// may be a lost disk, strikes while they are incomplete.
+// The faults of this file move replicas. Most of them do not wait until the new copies are complete. So the next fault,
+// which may be a lost disk, strikes during the move.
 
 // changeMembers moves a stream to random nodes. When the fault ends, it may cancel the move, or let the cluster choose
 // the members again.
@@ -39,8 +39,8 @@ func changeMembers(s *Scene) (Strike, error) {
 	}}, nil
 }
 
-// addReplica gives a stream one more replica for a while. It waits until the stream has its usual
-// number again, because the cluster may take back a change that is not complete.
+// addReplica gives a stream one more replica for a while. When the fault ends, it waits until the stream has its usual
+// number of replicas again, because the cluster may revert a change that is not complete.
 func addReplica(s *Scene) (Strike, error) {
 	target := Pick(s, s.streams)
 	set := func(replicas int) string {
@@ -108,7 +108,7 @@ func membersOption(nodes []*rig.Node) string {
 	return "members = '{" + strings.Join(names, ",") + "}'"
 }
 
-// wipe loses the disk of a node. The node stays off until it is replaced.
+// wipe kills a node, and empties its disk. The node stays off until it is replaced.
 func wipe(s *Scene) (Strike, error) {
 	n := s.someNode()
 	n.Outcast.Store(true)

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// meet prepares a move of nodes. It waits until each node knows all addresses, so that a moved node can find a node
-// that has not moved.
+// meet prepares the faults that give nodes new addresses. It waits until each node knows all addresses, so that a moved
+// node can find a node that has not moved.
 func meet(s *Scene) error { return s.Operator.awaitMet() }
 
 func moveOne(s *Scene) (Strike, error) { return s.move(s.someNode()) }
@@ -20,8 +20,8 @@ func moveSeveral(s *Scene) (Strike, error) {
 }
 
 // move kills nodes, and restarts them with new peer addresses. The nodes that stay keep their flags. A moved node's
-// flags list the current addresses of the other nodes. They may also keep the old addresses, if some node stays
-// through which the moved node can find the others.
+// flags list the current addresses of the other nodes. If at least one node stays, the flags sometimes keep the old
+// addresses instead. The moved node can then find the others through the node that stayed.
 func (s *Scene) move(nodes ...*rig.Node) (_ Strike, err error) {
 	killed := s.kill(Servers(nodes...)...)
 	var moves []string
@@ -45,8 +45,8 @@ func (s *Scene) move(nodes ...*rig.Node) (_ Strike, err error) {
 	}}, err
 }
 
-// newPlaces chooses a place in the network of peers for each node that moves. There are few places, so a node often
-// gets the address that another one had, as pods do.
+// newPlaces chooses a new place for each node that moves. The place determines the node's peer address (see
+// network.PeerIP). There are few places, so a node often gets the address that another one had, as pods do.
 func (s *Scene) newPlaces(numbers []int) []int {
 	now := s.Site.Network.Places()
 	var free []int

@@ -19,8 +19,9 @@ func (r *Run) recoverable() []Stream {
 var NotInStorms = Strike{What: "is left out beside other faults"}
 
 // recoverStreams moves streams to two nodes, freezes one of the two, and recovers the streams from the other. With two
-// members, both have every acknowledged entry, so all checks of the workloads stay valid. The frozen node then
-// continues without a restart, so it still has its outdated claims and stream ends in memory.
+// members, both have every acknowledged entry. So the recovery loses nothing, and all checks of the workloads stay
+// valid. The frozen node then continues without a restart, so it still has its outdated claims and stream ends in
+// memory.
 func recoverStreams(s *Scene) (Strike, error) {
 	if !s.Alone {
 		return NotInStorms, nil

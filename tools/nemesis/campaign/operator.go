@@ -22,8 +22,8 @@ type Operator struct {
 // Operator returns an Operator that gives up when ctx ends.
 func (r *Run) Operator(ctx context.Context) *Operator { return &Operator{ctx, r} }
 
-// answerPatience is how long the operator waits for an answer. It is longer than any fault lasts. If the operator gave
-// up on a statement in a paused node, that statement could take effect after later ones.
+// answerPatience is how long the operator waits for an answer. It is longer than any fault lasts. Otherwise the
+// operator might give up on a statement in a paused node, and that statement could take effect after later statements.
 const answerPatience = time.Minute
 
 // Insist calls the function try until it succeeds. It gives up after the run's Patience, or if the error is

@@ -19,7 +19,7 @@ const RecoveryLimit = time.Minute
 // Progress follows something that has to work again after each fault, such as the appends to a stream.
 type Progress struct {
 	Limit  time.Duration              // the time allowed for a recovery; change it only in Prepare
-	Leader atomic.Pointer[rig.Server] // the server that currently serves it, at which faults aim; may be nil
+	Leader atomic.Pointer[rig.Server] // the server that currently does the tracked work; faults aim at it; may be nil
 
 	name   string
 	report *Report

@@ -56,8 +56,9 @@ func Storms(ctx context.Context, s *Scene) error {
 	return nil
 }
 
-// storm lets each lane inject faults independently, for stormTime. It begins once the first fault of each lane is
-// prepared. The operator completes its last procedure after the other lanes have stopped.
+// storm lets each lane inject faults independently, for stormTime. The storm begins once the first fault of each lane
+// is prepared. If the operator is in the middle of a procedure when the time is up, storm waits until the procedure is
+// complete.
 func (s *Scene) storm(ctx context.Context) {
 	byLane := map[Lane][]Fault{}
 	for _, f := range s.faults {

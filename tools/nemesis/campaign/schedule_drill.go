@@ -39,7 +39,8 @@ var diagnoses = map[string]diagnosis{
 }
 
 const (
-	// downtime is how long each node is away during a deploy. The accelerated rules see it as 45 s.
+	// downtime is how long each node is away during a deploy. The alert rules run faster than in production (see
+	// speed), so for them it corresponds to 45 s.
 	downtime = 45 * time.Second / speed
 	// quietTime is how long after a deploy no alert may fire. It covers the delay of the rules about copies and disks.
 	quietTime = 6 * time.Minute / speed
@@ -49,7 +50,7 @@ const (
 
 // Drill returns a schedule that tests the alerts. It injects each fault that has a diagnosis, one at a time. The fault
 // lasts until both "walle status" and a real Prometheus with the rules in the given file have identified it. The
-// schedule's planted fault is a rule with the wrong name.
+// schedule's planted fault (see Run.Plant) gives one alert rule the wrong name.
 func Drill(file string) Schedule {
 	return func(ctx context.Context, s *Scene) error {
 		rules, err := os.ReadFile(file)

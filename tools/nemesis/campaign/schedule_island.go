@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Island keeps the clients' home region cut off from all others, and so from the catalog's majority, while it runs Mixed.
-// The clients must recover from each fault without the cut being healed. Its planted fault is to leave out the option
-// independent.
+// Island keeps the clients' home region cut off from all others, and so from the catalog's majority, while it runs
+// Mixed. The clients must recover from each fault while the region stays cut off. The schedule's planted fault (see
+// Run.Plant) leaves the streams' option "independent" off.
 func Island(ctx context.Context, s *Scene) error {
 	if s.Site.Network == nil {
 		return errors.New("an island needs a network of namespaces, and so root")

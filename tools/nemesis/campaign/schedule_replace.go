@@ -13,9 +13,9 @@ import (
 )
 
 // Replace makes the operator replace every machine of the cluster, one after another, while other faults strike. It
-// begins new rounds until Config.Duration is over. A new machine gets a new name and new addresses, or those of a lost
-// machine. After a machine is lost, all copies are completed before the next loss. The cluster needs one more vacant
-// machine than it has members.
+// begins new rounds until Config.Duration is over. A new machine either has its own name and addresses, or takes over
+// those of a lost machine. After a machine is lost, all copies are completed before the next loss. The cluster needs
+// one more vacant machine than it has members.
 func Replace(ctx context.Context, s *Scene) error {
 	defer s.meanwhile(ctx)()
 	r := &rotation{Scene: s, vacant: slices.DeleteFunc(slices.Clone(s.Cluster.Nodes), (*rig.Node).IsMember)}
@@ -93,7 +93,7 @@ func (r *rotation) loseAndRejoin(old *rig.Node) error {
 	return r.join(old)
 }
 
-// loseSuccessor loses the new machine while it is copying the old machine's replicas, and then uses another new
+// loseSuccessor destroys the new machine while it is copying the old machine's replicas, and then uses another new
 // machine.
 func (r *rotation) loseSuccessor(old *rig.Node) error {
 	successor, err := r.joinNext()
@@ -143,7 +143,7 @@ func (r *rotation) vacate(n *rig.Node) error {
 	return n.Disk.Restore(nil)
 }
 
-// awaitComplete waits until another machine may be lost.
+// awaitComplete waits until all copies are complete, so that it is safe to lose another machine.
 func (r *rotation) awaitComplete() error {
 	settled := rig.NoRows("SELECT name || ' is ' || state FROM walle.nodes WHERE state <> 'active'",
 		"SELECT stream || ' has not answered on ' || node FROM walle.replicas WHERE NOT reached OR missing IS NULL")

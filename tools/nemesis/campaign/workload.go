@@ -41,7 +41,7 @@ type Record interface {
 type Stream struct {
 	Name     string
 	Replicas int
-	Local    string // its local limit if the run has an archive, such as "local_bytes = '16kB'"; "" is none
+	Local    string // the option that evicts entries if the run has an archive, such as "local_bytes = '16kB'"
 	Reread   bool   // clients read its old entries, so the run fails unless the archive is read
 
 	Recoverable bool // its clients and checks go on after a recovery that loses nothing

@@ -159,7 +159,7 @@ func (s *Stream) checkLeases() {
 	}
 }
 
-// operation is an append, a claim or a recent read, with its effect.
+// operation is an append, a claim or a read that must be up to date (View.Recent), with its effect.
 type operation struct {
 	Span
 	who     string

@@ -1,12 +1,12 @@
 // Package history records the answers that the clients of a cluster got, and finds what is
 // wrong with them. It knows nothing of clusters and faults.
 //
-// A [Stream] is filled while the clients run. Observe records every entry that a client read or
-// had acknowledged, Appended every attempt to append, View every claim and every read of a
-// whole prefix, Leased every time in which a program may answer from its own memory, Told
-// every other term that a client learned, and Restarted every moment at which no node was
-// running. If two clients see different entries, that is reported at once. [Stream.Check] checks
-// the rest when the log does not change any more, in two independent ways:
+// A [Stream] is filled while the clients run. Observe records each entry that a client has read, or whose append was
+// acknowledged. Appended records each attempt to append, and View records each claim and each read of a whole prefix.
+// Leased records each period in which a program may answer from its own memory. Told records any other term that a
+// client has learned, and Restarted records each moment at which no node was running. If two clients see different
+// entries, that is reported at once. [Stream.Check] checks the rest when the log does not change any more, in two
+// independent ways:
 //
 //   - directly, one guarantee after the other (check.go, terms.go);
 //   - with porcupine, against a model of constant size: the tail, the chained hash of

@@ -28,7 +28,7 @@ func step(before, input, _ any) (ok bool, after any) {
 	st, op := before.(state), input.(operation)
 	switch op.kind {
 	case appending:
-		// A writer may take a greater term for itself, so terms may rise without a claim.
+		// A writer's claim may move to a greater term by itself, so an append may have a new term without a CLAIM.
 		if op.first != st.tail+1 || op.term < st.term {
 			return false, st
 		}
@@ -47,9 +47,9 @@ func step(before, input, _ any) (ok bool, after any) {
 
 // checkModel gives the operations to porcupine, in windows that follow the log.
 //
-// The log gives the order of all operations, except for claims and reads with the same tail. So
-// a history is linearizable if each part of the log is, and if no operation ends before another
-// one of an earlier part begins. checkOrder checks the latter.
+// The log gives the order of all operations, except among claims and reads with the same tail. So a history is
+// linearizable under two conditions: each window is linearizable, and no operation ends before an operation of an
+// earlier window begins. checkOrder checks the second condition.
 func (s *Stream) checkModel(ops []operation) {
 	start := state{}
 	for len(ops) > 0 {

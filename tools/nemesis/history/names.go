@@ -47,8 +47,8 @@ const (
 	Read   Act = "read" // the whole stream, linearizable
 )
 
-// An Answer is the answer that a client got. If a statement was surely not executed, for a
-// reason other than its names, it is not recorded.
+// An Answer is the answer that a client got. A statement that was definitely not executed is recorded only if the
+// reason was a missing or existing name.
 type Answer string
 
 const (

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A world is one possible mapping from names to streams at one moment. It is immutable: applying a part returns a new
-// world.
+// A world is one possible mapping from names to streams at one moment. It is immutable: applying a step of a call (see
+// part) returns a new world.
 type world map[string]content
 
 // content is what the stream with a certain name holds.
@@ -33,7 +33,7 @@ func (c Call) parts() []part {
 	sees := func(f func(world) bool) []part { return []part{{call: c, sees: f}} }
 	does := func(f func(world) (world, bool)) []part { return []part{{call: c, does: f}} }
 	switch {
-	// Another stream may have got the name since the claimed stream was dropped.
+	// An append also gets this answer if its claimed stream was dropped, even if another stream has the name by now.
 	case c.Answer == NoStream && c.Act == Append:
 		return sees(func(w world) bool { return !w.has(c.Name) || w.dropped(c.Claim) })
 	case c.Answer == NoStream:

@@ -13,9 +13,9 @@ import (
 // that overlap or have no answer.
 const tooMany = 20_000
 
-// Check checks the record: there must be an order of all calls in which each is done between
-// its call and its return, and every answer is right. Check goes through the record by time,
-// and keeps all possible worlds. That may take long, so it does not lock the record meanwhile.
+// Check checks the record: there must be an order of all calls in which each is done between its call and its return,
+// and every answer is right. Check goes through the record by time, and keeps all states (see world) that are possible
+// at each moment. That may take long, so it does not lock the record meanwhile.
 func (n *Names) Check() {
 	if len(n.Violations()) > 0 {
 		return
@@ -141,7 +141,8 @@ func (s *search) returned(part int) {
 	}
 	s.possible = nil
 	for _, p := range found {
-		// Drop the possibilities that can still follow from p, since p covers them.
+		// Drop each possibility that follows from p by one of its open parts. It is redundant, because the search can
+		// still reach it from p later.
 		s.each(p, p.open, func(later possibility) { delete(found, later.key()) })
 	}
 	s.possible = slices.Collect(maps.Values(found))

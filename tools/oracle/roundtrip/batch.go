@@ -19,8 +19,8 @@ type wayIn struct {
 	carries func(*columnType) bool        // the types that it supports; nil means all
 	takes   func(*columnType, value) bool // the values that it supports; nil means all
 	casts   bool                          // the way applies the narrowing casts of casts.go
-	// The field reads is true if the way's query reads a relation. That is not allowed after RETURNING has shown
-	// appended_at.
+	// The field reads is true if the way's query reads a relation. A transaction may not read a relation after its
+	// RETURNING has shown appended_at.
 	reads bool
 	first bool // it needs an empty relation
 	limits

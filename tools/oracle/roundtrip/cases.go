@@ -39,7 +39,7 @@ func (c Case) String() string {
 func (c Case) shape() shape {
 	s := shape{allTypes: c.allTypes}
 	for _, step := range c.steps {
-		lacksTypes := step.way.carries != nil // a way that supports only some types can always fill the ballast column
+		lacksTypes := step.way.carries != nil // such a way needs relation.ballast, whose type every way supports
 		s.optional = s.optional || lacksTypes || step.way.gives == oneColumn || step.way.gives == noColumn
 		s.ballast = s.ballast || lacksTypes || step.size.rowBytes > 0
 		s.rows += step.size.rows

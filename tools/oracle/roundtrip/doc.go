@@ -5,13 +5,14 @@
 //	                       ↑                  │
 //	                       └─ change columns ←┘
 //
-// A way in is one method of writing rows, and a way out one of reading them. A Case chooses these from a seed. Its
-// rows differ in every value, so a value from another row or column is noticed. The generator writes values as
-// PostgreSQL prints them, and a model of the relation keeps them: nothing that is expected comes from WALLE or its
-// code, and a test checks the generator against PostgreSQL. The one exception is a counter, which may leave gaps. Its
-// numbers must rise, and then be the same on every way out.
+// A way in is one method of writing rows, and a way out one of reading them. A Case chooses these from a seed. Its rows
+// differ in every value, so a value from another row or column is noticed. The generator writes values as PostgreSQL
+// prints them, and a model of the relation keeps them: nothing that is expected comes from WALLE or its code, and a
+// test checks the generator against PostgreSQL. The one exception is a counter (a serial column), which may leave gaps.
+// Its numbers are read from WALLE once. They must increase, and must then be the same on every way out.
 //
-// Each dimension is a list. listed_test.go compares the types, the forms of statements and the sizes with the product.
+// Each dimension of a case has a list of choices. listed_test.go compares the lists of types, statement forms and sizes
+// with WALLE's code.
 //
 //	relations  kinds.go; relation.go is the model, batch.go adds rows to it, and changes.go alters it
 //	types      types.go; values.go, arrays.go, binary.go and json.go have the forms of their values

@@ -54,7 +54,7 @@ func (k kind) hasCounter() bool   { return k.counter != noCounter }
 // takesEmptyRows reports whether a row can leave out all columns.
 func (k kind) takesEmptyRows() bool { return !k.bytes && (k.key == noKey || k.counter == keyCounter) }
 
-// A counterForm is a way to declare a counter.
+// A counterForm is a way to declare a counter, that is, a serial or identity column.
 type counterForm struct {
 	sql, typ    string
 	first, last int

@@ -105,7 +105,8 @@ func (r *relation) addWithRules(d dice, t *columnType, optional bool) {
 	}
 }
 
-// addPattern adds a check that fails if it gets a value from another row or column.
+// addPattern adds a text column, a column with a pattern for that text, and a CHECK that matches the two. The CHECK
+// fails if WALLE evaluates it with a value from another row or column.
 func (r *relation) addPattern() {
 	subject, pattern := r.addFixed(typeNamed("text")), r.addFixed(typeNamed("jsonb"))
 	pattern.patternFor = subject

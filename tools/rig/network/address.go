@@ -12,6 +12,7 @@ const lastByte = 100
 // HostIP is the address of a host that clients use. It never changes.
 func HostIP(host int) string { return fmt.Sprintf("10.77.0.%d", lastByte+host) }
 
-// PeerIP returns the address that nodes use to reach each other, for a place. A place is a position in that second
-// network. At first it equals the host's number, and Network.Move changes it.
+// PeerIP returns the address that nodes use to reach each other, for a place. Each host has an address in this second
+// network, and its place is the number of that address. At first the place equals the host's number. Network.Move
+// changes it.
 func PeerIP(place int) string { return fmt.Sprintf("10.77.1.%d", lastByte+place) }

@@ -12,8 +12,9 @@ import (
 )
 
 // Archive is a workload that takes a Feed through the whole life of an archive. The feed's first entries are evicted
-// before the first fault. In an upgrade, the old program therefore archives them, if it is able to. In the end, all
-// entries are evicted and read, the stream is trimmed within those first entries, and a new cluster restores the rest.
+// before the first fault. Under the schedule upgrade, it is therefore the old release that archives them. In the end,
+// all entries are evicted and read, the stream is trimmed within those first entries, and a new cluster restores the
+// rest.
 type Archive struct{ Feed }
 
 const (

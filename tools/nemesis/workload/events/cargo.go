@@ -17,9 +17,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Cargo is a workload that fills the disks of a layout with streams before the first fault, so that a repair finds
-// less room than it wants. Then it appends a few bytes to each stream in turn. No client of the run may be refused for
-// lack of space.
+// Cargo is a workload that fills the disks of a layout with streams before the first fault, so that there is not enough
+// room for all the copies that a repair would make. Then it appends a few bytes to each stream in turn. No client of
+// the run may be refused for lack of space.
 type Cargo struct {
 	Percent int64 // how much of each disk to fill
 

@@ -13,15 +13,15 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// receiptLoss is a recovery that loses acknowledged entries of the stream shop_receipts, and gives their ids to new ones.
-// Each entry names its era:
+// receiptLoss is a recovery that loses acknowledged entries of the stream shop_receipts, and gives their ids to new
+// entries. Each entry names its era, which is "kept", "lost" or "new":
 //
 //  1. All three members get the kept receipts.
-//  2. The survivor is down, and misses the lost ones. Cursors and tails on all other nodes read into these.
+//  2. The survivor is down, and misses the lost receipts. On other nodes, cursors and tails begin to read them.
 //  3. The writer's node freezes, and the third member crashes. The survivor continues the stream with the new receipts.
 //  4. The frozen node returns without a restart.
 //
-// From then on, default reads on all nodes must show the new history, and no open statement may mix the two.
+// From then on, default reads on all nodes must show the new history, and no open cursor may mix lost and new receipts.
 type receiptLoss struct {
 	*campaign.Scene
 	survivor, frozen, crashed *rig.Node

@@ -19,13 +19,14 @@ import (
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
-// MaxSubscriptions is the most that the subscriber's settings allow. Each subscription needs two workers and two
-// origins at first.
+// MaxSubscriptions is the greatest number of subscriptions that the subscribing PostgreSQL's settings allow. During its
+// initial sync, each subscription needs two workers and two replication origins.
 const MaxSubscriptions = 24
 
 // Subscribe is a workload in which PostgreSQL subscribes to a feed, in each of several databases, and must get every
-// entry exactly once. Each subscription is created just before a fault, so that the fault hits the hand-over between
-// the subscriber's workers. Before the later faults, retention trims everything that the replication slots allow.
+// entry exactly once. Each subscription is created just before a fault, so that the fault hits the hand-over from
+// PostgreSQL's table sync worker to its apply worker. Once all subscriptions exist, retention instead trims everything
+// that the replication slots allow before each fault.
 type Subscribe struct {
 	Feed
 	Subscriptions int
@@ -120,8 +121,8 @@ func (w *Subscribe) subscribe(ctx context.Context) error {
 	return err
 }
 
-// retain makes the nodes trim all entries that no slot holds, which they do whenever the option changes. It fails until
-// every table's worker has started, because no slot holds the entries before that.
+// retain changes the option retention, which makes the nodes trim all entries that no slot holds. It fails until every
+// subscription has received an entry, because before that its slot may not hold the entries yet.
 func (w *Subscribe) retain(ctx context.Context) error {
 	for i := range w.Subscriptions {
 		if err := w.run.Site.Do(ctx, w.database(i), rig.Holds("SELECT EXISTS (SELECT FROM "+w.Stream+" WHERE term > 0)")); err != nil {
@@ -133,7 +134,7 @@ func (w *Subscribe) retain(ctx context.Context) error {
 		return err
 	}
 	return w.run.Site.Do(ctx, w.run.Cluster.URL(), func(ctx context.Context, conn *pgx.Conn) error {
-		// These slots are those of tries to subscribe that have failed.
+		// Drop the slots that failed attempts to subscribe have left behind.
 		drops, err := rig.Texts(ctx, conn, "SELECT 'DROP CONSUMER IF EXISTS ' || name FROM walle.consumers "+
 			"WHERE stream = $1 AND name LIKE 'sub%' AND name <> ALL ($2)", w.Stream, used)
 		return errors.Join(err, rig.Exec(drops...)(ctx, conn))

@@ -43,7 +43,7 @@ var KV = Example{
 	put:           func(key, value string) request { return request{"PUT", "/" + key, value} },
 	get:           func(key string) request { return request{"GET", "/" + key, ""} },
 	value:         func(body string) string { return body },
-	// With this patch, a leader goes on until it hears of its successor.
+	// With this patch, a leader ignores the end of its lease, and goes on until it hears of its successor.
 	Mutant: &rig.Patch{File: "client/claim.go", Edits: map[string]string{
 		"return max(c.leaseEnd()-now(), 0)": "return time.Hour",
 		"func() { c.end(errExpired) }":      "func() {}",
@@ -62,7 +62,7 @@ func (e Example) program() (dir string, flags, streams []string) {
 	if e.partitions == 0 {
 		return "examples/" + e.name, nil, []string{e.name}
 	}
-	for i := range 3 { // only three, or this workload would attract most faults of streams
+	for i := range 3 { // only three, or most faults that pick a stream would hit this workload
 		streams = append(streams, e.stream(i))
 	}
 	return "examples/kv", []string{"-stream", e.name, "-partitions", fmt.Sprint(e.partitions)}, streams

@@ -12,8 +12,9 @@ import (
 	"github.com/walle-log/walle/tools/rig"
 )
 
-// Checkpointed returns the key-value store with each partition on two of five instances, the partition's homes. Its
-// logs hold only references to checkpoints, so it does not survive the loss of both homes of a partition.
+// Checkpointed returns the key-value store with each partition on two of five instances, which are called the
+// partition's homes. The checkpoints are on the homes' disks, and the logs hold only references to them. So the service
+// does not survive the loss of both homes of a partition.
 func Checkpointed() Example {
 	e := Partitioned()
 	e.name, e.partitions, e.peers = "checkpoints", 10, 5

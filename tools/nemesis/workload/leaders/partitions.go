@@ -109,7 +109,7 @@ func (w *Partitions) watch(ctx context.Context, stream string, replica *client.R
 			return
 		}
 		since, why := w.run.Now(), context.Cause(reign).Error()
-		if strings.Contains(why, "resigned") { // leaders may be spread again long after a failure
+		if strings.Contains(why, "resigned") { // a rebalancing may follow long after a fault, so consider all faults of the run
 			since = 0
 		}
 		w.run.LeaderFailed(stream, since, why)

@@ -126,7 +126,7 @@ func (w *Programs) command(client, stream, file string) (cmd *exec.Cmd) {
 	return cmd
 }
 
-// succession is a fault that strikes all leaders. Their standbys have to lead within the limit.
+// succession returns a fault that strikes all leaders. Each standby has to take over within the given limit.
 func (w *Programs) succession(name string, limit time.Duration, strike func(*candidate) (heal func())) campaign.Fault {
 	replace := func(ctx context.Context, e *election) {
 		leader, began := e.leader(), w.run.Now()

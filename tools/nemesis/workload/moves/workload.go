@@ -1,6 +1,7 @@
 // Package moves moves the partitions of a database between two instances, as docs/guide/partitions.md says, and kills
-// them on the way. The only copy of the trimmed commands is an instance's disk, and a kill loses all that was not synced.
-// It is a violation if no disk has a checkpoint that the log refers to, or if an acknowledged command is lost.
+// the instances during the move. The only copy of the trimmed commands is an instance's disk, and a kill loses all that
+// was not synced. It is a violation if no disk has a checkpoint that the log refers to, or if an acknowledged command
+// is lost.
 //
 // The instances run in this process, and their disks are variables.
 //

@@ -17,8 +17,8 @@ import (
 // An act is routine work of a DBA.
 type act func(ctx context.Context, s *campaign.Scene, primary *rig.Server) error
 
-// acts returns the faults that a DBA's routine work causes. They leave the clients' sessions alone, because a commit
-// whose wait is cancelled may be lost, as with any synchronous standby.
+// acts returns the faults that a DBA's routine work causes. They do not cancel the clients' sessions. If a commit's
+// wait for replication is cancelled, the commit may be lost, as with any synchronous standby.
 func (w *Workload) acts() []campaign.Fault {
 	const stays, restarts = false, true
 	return []campaign.Fault{
@@ -120,7 +120,7 @@ func (w *Workload) startStray(ctx context.Context, s *campaign.Scene, primary *r
 	return err
 }
 
-// isComplete reports whether a stopped server's directory is not in the middle of a rewind or a clone.
+// isComplete reports whether a stopped server's directory is complete, and not in the middle of a rewind or a clone.
 func (w *Workload) isComplete(server *rig.Server) bool {
 	data := w.pg.Path(server.Name)
 	membership, _ := os.ReadFile(data + ".walle/member.json")

@@ -20,7 +20,7 @@ func (w *Workload) faults() []campaign.Fault {
 	return faults
 }
 
-// killBackend kills a postmaster or one of its children, and leaves the supervisor.
+// killBackend kills a postmaster or one of its children, but not the supervisor.
 func (w *Workload) killBackend(s *campaign.Scene) (campaign.Strike, error) {
 	victim := s.Victim(w.service.Servers)
 	if server := victim.Family().Server(); len(server) > 0 {

@@ -54,8 +54,8 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	if err := w.start(ctx, r, program); err != nil {
 		return err
 	}
-	// Wait for all servers, because the mutant commits even before there is a backup from which the standbys could
-	// start.
+	// Wait for each server. A commit does not prove that the standbys can start: with the planted fault, the primary
+	// commits even before the first backup exists.
 	for _, s := range w.service.Servers {
 		if err := r.Site.Await(ctx, urlOf(s)); err != nil {
 			return err
@@ -190,7 +190,7 @@ const contents = `SELECT ARRAY(SELECT id FROM marks ORDER BY id),
 	(SELECT count(*) FROM pgbench_history)
 	FROM marks WHERE id = 0`
 
-// Recover waits until pgbench has had a turn, which a short run may not have given it.
+// Recover waits until pgbench has committed a transaction. In a short run, it may not have had the chance yet.
 func (w *Workload) Recover(ctx context.Context) error {
 	return w.run.Site.Await(ctx, w.primary(), rig.Holds("SELECT EXISTS (SELECT FROM pgbench_history)"))
 }

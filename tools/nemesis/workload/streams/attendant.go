@@ -28,8 +28,8 @@ func (c *attendant) live(ctx context.Context, session func(*attendant, context.C
 		}
 		if err := session(c, ctx, conn); err != nil && ctx.Err() == nil {
 			c.run.Refused("aging", err)
-			// This error means that a needed entry was trimmed: only the reader of the consumer with hold asks for
-			// specific entries.
+			// SQLSTATE 22023 means that a requested entry was trimmed. That is a violation, because only the reader of
+			// the consumer with the option hold asks for specific entries.
 			if rig.Code(err) == "22023" {
 				c.stream.Complain("%v", err)
 			}
@@ -49,7 +49,7 @@ func (c *attendant) ask(ctx context.Context, conn *pgx.Conn, row []any, sql stri
 	return conn.QueryRow(ctx, sql, args...).Scan(row...)
 }
 
-// floodEntry is the size of the entries that a fault asks for.
+// floodEntry is the size of the entries with which the fault backlog floods a stream.
 const floodEntry = 128 << 10
 
 // feed claims the stream, and appends.
@@ -103,8 +103,8 @@ func (c *attendant) watch(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// consume claims the consumer with hold, and reads and acknowledges entries. Then it may stay away for longer than the
-// retention.
+// consume claims the consumer that holds back the retention, and reads and acknowledges entries. Then it may stay away
+// for longer than the retention.
 func (c *attendant) consume(ctx context.Context, conn *pgx.Conn) (err error) {
 	a := c.stream
 	var next int64

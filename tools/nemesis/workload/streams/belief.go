@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/history"
 )
 
-// A belief is what a program believes about the stream that it has claimed, and until when it
-// may answer reads from it without asking the cluster.
+// A belief is a program's in-memory state of the stream that it has claimed. While its lease lasts, the program may
+// answer reads from that state without asking the cluster.
 type belief struct {
 	stream *stream
 	who    string

@@ -6,7 +6,7 @@
 //	Large       the same with groups of megabytes
 //	Dormant     one program that fills a stream before the first fault
 //	Shared      publishers, competitors for a consumer, and the workers of a queue
-//	Retention   attendants of streams whose entries expire; it brings the fault backlog
+//	Retention   attendants of streams whose entries expire; it adds the fault named backlog
 //	Names       clerks that create, rename and drop streams
 //
 // To test it: go test -run . ./tools/nemesis/...

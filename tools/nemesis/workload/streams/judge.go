@@ -95,7 +95,8 @@ func (s *stream) verified(tail int64) rig.Step {
 	}
 }
 
-// lastArchived finds the last entry that the stream's members may lack, if the run has an archive.
+// lastArchived finds the last archived entry, if the run has an archive. The stream's members may have evicted the
+// entries up to that one.
 func (s *stream) lastArchived(id *int64) rig.Step {
 	if s.run.Archive == "" {
 		return rig.Steps()

@@ -38,8 +38,8 @@ func (s *stream) patience() time.Duration {
 	return patience
 }
 
-// appendLarge appends a large group of few or many entries, if one is due at the rate largeRate. Otherwise it appends
-// a small entry and trims the stream, to keep it short.
+// appendLarge appends a large group, of few or many entries, if largeRate allows the next large group by now. Otherwise
+// it appends a small entry and trims the stream, to keep it short.
 func (p *program) appendLarge(ctx context.Context, conn *pgx.Conn) error {
 	if p.run.Now() < time.Duration(p.stream.nextLarge.Load()) {
 		backoff.Sleep(ctx, lease/8)

@@ -13,7 +13,8 @@ import (
 )
 
 // Names is a workload in which clerks work on three names until the record has reached the largest size that can be
-// checked. Then they go on with three other names, and so on. The streams stay, and are read once more at the end.
+// checked. Then they go on with three other names, and so on. The streams of earlier rounds are kept, and are read once
+// more at the end.
 type Names struct {
 	run      run
 	progress *campaign.Progress // tracks the changes of the catalog

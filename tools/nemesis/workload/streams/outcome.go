@@ -45,7 +45,7 @@ func outcomeOf(err error) history.Outcome {
 		}
 		return history.NotApplied
 	}
-	// pgconn.SafeToRetry would not help: for a COMMIT whose connection breaks before the
-	// answer, it says that nothing was sent (pgx 5.12.0, "conn closed").
+	// Do not trust pgconn.SafeToRetry here. For a COMMIT whose connection breaks before the answer, it wrongly says
+	// that nothing was sent (pgx 5.12.0, "conn closed").
 	return history.Unknown
 }

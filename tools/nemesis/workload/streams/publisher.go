@@ -45,7 +45,8 @@ type group struct {
 	repeated bool
 }
 
-// keyLife is how long a key is popular. The short time limits the number of operations that porcupine gets at once.
+// keyLife is how often the publishers move on to a new popular key. The linearizability checker porcupine gets all
+// operations of a key at once, so a short time limits its work.
 const keyLife = 2 * time.Second
 
 // live runs until ctx ends.
@@ -160,7 +161,7 @@ func (p *publisher) lookUp(ctx context.Context, key string) error {
 	return nil
 }
 
-// findSequencer tells the faults which node to aim at.
+// findSequencer looks up the stream's sequencer, so that faults can aim at its node.
 func (p *publisher) findSequencer(ctx context.Context) error {
 	ctx, stop := limit(ctx, p.conn, p.patience)
 	defer stop()

@@ -26,7 +26,7 @@ const (
 	workTimeout = time.Second
 )
 
-// judge finishes what the queue still delivers, and checks its record. The stream must be settled.
+// judge finishes what the queue still delivers, and checks its record. The stream's log must no longer change.
 func (q *queue) judge(ctx context.Context, conn *pgx.Conn) error {
 	last := &worker{run: q.stream.run, queue: q, who: "last worker", conn: conn}
 	drained := last.drain(ctx)

@@ -32,7 +32,7 @@ type aging struct {
 
 func (a *aging) option() string { return fmt.Sprintf("retention = '%dms'", a.Age.Milliseconds()) }
 
-// agingLimit is a local limit that archives a stream's entries before its retention trims them.
+// agingLimit makes a stream evict its entries to the archive before its retention trims them.
 const agingLimit = "local_retention = '500ms'"
 
 // Prepare creates the streams, and adds the fault backlog if disks can be filled.

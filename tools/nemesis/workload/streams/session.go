@@ -71,9 +71,8 @@ func (r run) insist(ctx context.Context, n *rig.Node, do rig.Step) error {
 	return r.Site.Await(ctx, n.URL(), rig.Exec("SET read_consistency = 'linearizable'"), do)
 }
 
-// limit breaks the connection if something takes longer than d. A context with a deadline would
-// not do: pgx would then close the session cleanly, and the stream would be released at a time
-// that its program does not know.
+// limit breaks the connection unless stop is called within d. A context with a deadline would not work: pgx would then
+// close the session cleanly, and the stream would be released at a time that its program does not know.
 func limit(ctx context.Context, conn *pgx.Conn, d time.Duration) (_ context.Context, stop func()) {
 	timer := time.AfterFunc(d, func() { drop(conn) })
 	return context.WithoutCancel(ctx), func() { timer.Stop() }

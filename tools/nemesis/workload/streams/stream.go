@@ -28,8 +28,8 @@ type stream struct {
 	trimmed   atomic.Int64 // the highest trim that was requested
 }
 
-// These are the local limits of streams. With bySize, even the newest entries are evicted, before consumers and
-// workers have read them.
+// These are the local limits of streams: the options that say when entries are evicted to the archive. With bySize,
+// even the newest entries are evicted, before consumers and workers have read them.
 const (
 	byAge  = "local_retention = '2s'"
 	bySize = "local_bytes = '16kB'"
@@ -37,7 +37,7 @@ const (
 
 var leaseOption = fmt.Sprintf("lease = '%dms'", lease.Milliseconds())
 
-// led tells the faults which node to aim at.
+// led records the node that hosts the stream's writer, so that faults can aim at it.
 func (s *stream) led(by *rig.Node) {
 	if !s.idle {
 		s.progress.Leader.Store(by.Server)

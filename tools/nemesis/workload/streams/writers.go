@@ -14,8 +14,8 @@ import (
 )
 
 // Writers is a workload with several streams, each of which has an owner and a rival. One more stream is handed from
-// node to node by a relay. Every second stream is trimmed. In a cluster of five nodes, every second pair of streams
-// has only three replicas.
+// node to node, as in a relay race (see relay). Every second stream is trimmed. In a cluster of five nodes, every
+// second pair of streams has only three replicas.
 type Writers struct {
 	set
 	Streams int

@@ -124,7 +124,7 @@ func (s script) run(ctx context.Context, t *turn) ([]figure, error) {
 		}
 		return client.run(end)
 	})
-	return used.rateFigures(s.title+", "+string(s.mode)), err
+	return used.rateFigures(s.title + ", " + string(s.mode)), err
 }
 
 // runOnce needs no context, since dial closes the connection.

@@ -21,6 +21,8 @@ type checkout struct {
 // The paths are split, because TestLinks would look for these pages.
 const quotedPage, otherPage = "docs/" + "quoted.md", "docs/" + "other.md"
 
+const commitAll = "git add . && git -c user.name=a -c user.email=a@example.com -c commit.gpgsign=false commit -qm all"
+
 func newCheckout(t *testing.T) checkout {
 	installed.Program(t, "bash")
 	installed.Program(t, "git")
@@ -44,7 +46,7 @@ func newCheckout(t *testing.T) checkout {
 	} {
 		c.write(name, text)
 	}
-	c.run("git init -q && git add . && git -c user.name=a -c user.email=a@example.com -c commit.gpgsign=false commit -qm first")
+	c.run("git init -q && " + commitAll)
 	return c
 }
 
@@ -120,4 +122,25 @@ func TestStampsNeedAPass_Slow(t *testing.T) {
 	}
 	c.write("engine/broken.go", "not Go")
 	c.run("! .ci/long seeds-nodes") // its imports are unknown
+}
+
+// TestStampsOfGroups_Slow fails if a search or a mutant decides a release, or if the table hides a failure.
+func TestStampsOfGroups_Slow(t *testing.T) {
+	longtest.Slow(t)
+	c := newCheckout(t)
+	for _, dir := range []string{"replication", "spec", "tools/explore", "tools/simulate"} {
+		c.write(dir+"/a.go", "package a\n")
+	}
+	c.run(commitAll)
+	commit := c.run("git rev-parse --short HEAD")
+	if out := c.run(".ci/long"); !strings.HasSuffix(out, "passed on "+commit) || strings.Contains(out, "mutants") {
+		t.Errorf("the fixed parts print %s", out)
+	}
+	if due := c.run(".ci/long --due searches"); due != "seeds-protocol seeds-nodes faults leaders" {
+		t.Errorf("after the fixed parts, these searches are due: %q", due)
+	}
+	c.write("engine/b.go", "package engine\n")
+	if out := c.run("! STEP=false .ci/long models tests-engine"); !strings.HasSuffix(out, "FAILED on "+commit+", with changes that are not committed") {
+		t.Errorf("a failed part prints %s", out)
+	}
 }

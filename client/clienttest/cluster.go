@@ -1,7 +1,8 @@
 //go:build unix
 
 // Package clienttest runs a WALLE cluster for the tests of programs that use it: three processes on loopback,
-// which a test can kill, freeze and restart. It works on Unix systems.
+// which a test can kill, freeze and restart. An [Instance] runs your own service against the cluster, so that a test can
+// also cut off, freeze and crash that. The package works on Unix systems, and needs no root.
 //
 // The program that it runs is $WALLE_PROGRAM, or else walle in PATH. Install it with
 //
@@ -10,7 +11,7 @@
 // In WALLE's own repository, and in a module that replaces WALLE with a directory, the program is built from that
 // source instead of being looked up in PATH.
 //
-// To test it: go test ./client
+// To test it: go test ./client ./client/clienttest
 package clienttest
 
 import (
@@ -36,7 +37,7 @@ type Cluster struct {
 	cluster launch.Cluster
 }
 
-// patience limits the wait for a node to start or stop.
+// patience limits the wait for a node to start or stop, and for an instance to end.
 const patience = 2 * time.Minute
 
 // Start starts a cluster that ends with the test.
@@ -125,8 +126,10 @@ func await(n *launch.Node, check string) error {
 }
 
 // URL is a connection string that lists all nodes, for client.New or any driver.
-func (c *Cluster) URL() string {
-	return "postgres://walle@" + launch.Hosts(c.cluster.Nodes) + "/walle?sslmode=disable"
+func (c *Cluster) URL() string { return connString(launch.Hosts(c.cluster.Nodes)) }
+
+func connString(hosts ...string) string {
+	return "postgres://walle@" + strings.Join(hosts, ",") + "/walle?sslmode=disable"
 }
 
 // Nodes returns the names of the nodes, in the order of URL.

@@ -24,7 +24,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/walle-log/walle/client/clienttest"
-	"github.com/walle-log/walle/examples/internal/exampletest"
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/sqltests/installed"
@@ -113,11 +112,12 @@ func rate(b *testing.B, callers []caller, op func(caller, string) error) float64
 
 // startKV starts three nodes and three instances, and returns a function that connects to the leader.
 func startKV(b *testing.B) func() caller {
-	url := clienttest.Start(b).URL()
-	leader := exampletest.Start(b, "-url", url)
-	leader.Do(http.MethodPut, "/ready", "")
+	cluster := clienttest.Start(b)
+	flags := []string{"-url", cluster.URL(), "-lease", "2s"} // without the instances' proxies, and with the default lease
+	leader := newInstance(b, cluster, flags...).start()
+	leader.awaitLead()
 	for range 2 {
-		exampletest.Start(b, "-url", url).Do(http.MethodGet, "/ready", "")
+		newInstance(b, cluster, flags...).start().do("GET", "absent", "", http.StatusNotFound)
 	}
 	return func() caller {
 		conn, err := net.Dial("tcp", leader.Addr)

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
+	"strconv"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -14,7 +18,7 @@ import (
 
 const maxValueBytes = 64 << 20
 
-// partition serves GET, PUT and DELETE of /KEY, for its share of the keys.
+// partition serves GET, PUT, PATCH and DELETE of /KEY, for its share of the keys.
 type partition struct {
 	store   *store
 	replica *client.Replica // nil if the partition lives elsewhere
@@ -38,7 +42,11 @@ func newHandler(partitions []*partition) http.Handler {
 	}
 	route("GET", (*partition).get)
 	route("PUT", (*partition).put)
+	route("PATCH", (*partition).add)
 	route("DELETE", (*partition).delete)
+	if i := slices.IndexFunc(partitions, func(p *partition) bool { return p.replica != nil }); i >= 0 {
+		mux.HandleFunc("POST /upgrade", partitions[i].upgrade)
+	}
 	for _, p := range partitions {
 		if p.partner != "" {
 			mux.HandleFunc("POST "+p.path("flush"), p.flush)
@@ -97,6 +105,35 @@ func (p *partition) write(w http.ResponseWriter, r *http.Request, fill func(*peb
 	w.WriteHeader(http.StatusNoContent)
 }
 
+// add is not idempotent, so a caller must not repeat it after status 504.
+func (p *partition) add(w http.ResponseWriter, r *http.Request) {
+	text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 100))
+	amount, parseErr := strconv.ParseInt(string(text), 10, 64)
+	if err != nil || parseErr != nil {
+		http.Error(w, "the body must be a whole number", http.StatusBadRequest)
+		return
+	}
+	data := append(binary.BigEndian.AppendUint64(nil, uint64(amount)), r.PathValue("key")...)
+	sum, err := p.replica.Call(r.Context(), "add", data)
+	switch {
+	case err != nil:
+		p.fail(w, r, err)
+	case sum == nil:
+		http.Error(w, "the value is no whole number, or would overflow", http.StatusConflict)
+	default:
+		fmt.Fprint(w, sum)
+	}
+}
+
+// upgrade enables the commands of this version in all partitions. Older versions can no longer run afterwards.
+func (p *partition) upgrade(w http.ResponseWriter, r *http.Request) {
+	if err := p.replica.Upgrade(r.Context()); err != nil {
+		p.fail(w, r, err)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
 // fail answers with an error. Status 504 is the only one with which the write may still have taken effect.
 func (p *partition) fail(w http.ResponseWriter, r *http.Request, err error) {
 	leader := p.replica.Leader().Name
@@ -105,6 +142,8 @@ func (p *partition) fail(w http.ResponseWriter, r *http.Request, err error) {
 		http.Error(w, "no such key", http.StatusNotFound)
 	case errors.Is(err, client.ErrUnknown):
 		http.Error(w, err.Error(), http.StatusGatewayTimeout)
+	case errors.Is(err, client.ErrNotEnabled):
+		http.Error(w, "POST /upgrade first, once all instances run this version", http.StatusNotImplemented)
 	case errors.Is(err, client.ErrNotLeader) && leader != "":
 		redirect(w, r, leader)
 	default:

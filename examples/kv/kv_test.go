@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/iotest"
 
@@ -20,8 +19,6 @@ import (
 	"github.com/walle-log/walle/examples/internal/exampletest"
 	"github.com/walle-log/walle/tools/longtest"
 )
-
-func TestMain(m *testing.M) { exampletest.Main(m, main) }
 
 // TestKills fails if an acknowledged write is missing after a leader or a node is killed, after a restart that has
 // lost the memtable, or on an instance that was down while the log was trimmed.
@@ -36,79 +33,82 @@ func TestKillsWithPartitions_Slow(t *testing.T) {
 // testKills needs the stream that has the key "filler".
 func testKills(t *testing.T, stream string, flags ...string) {
 	cluster := clienttest.Start(t)
-	flags = append(flags, "-url", cluster.URL(), "-lease", "1s", "-snapshot-bytes", "2000")
-	want := map[string]string{} // an empty value stands for a deleted key
-	write := func(i *exampletest.Instance, key, value string) {
-		t.Helper()
-		method := http.MethodPut
-		if value == "" {
-			method = http.MethodDelete
-		}
-		if status, answer := i.Do(method, "/"+key, value); status != http.StatusNoContent {
-			t.Fatalf("%s %s: %d %s", method, key, status, answer)
-		}
-		want[key] = value
-	}
-	check := func(i *exampletest.Instance) {
-		t.Helper()
-		for key, value := range want {
-			status, got := i.Do(http.MethodGet, "/"+key, "")
-			if value == "" && status != http.StatusNotFound || value != "" && got != value {
-				t.Fatalf("GET %s: %d %q, want %q", key, status, got, value)
-			}
-		}
-	}
+	flags = append(flags, "-snapshot-bytes", "2000")
+	want := map[string]string{}
 
-	anna := exampletest.Start(t, flags...)
-	write(anna, "apple", "red")
-	ben := exampletest.Start(t, flags...)
-	write(ben, "fruit/pear", "green") // redirected
+	anna := newInstance(t, cluster, flags...).start()
+	anna.put(want, "apple", "red")
+	ben := newInstance(t, cluster, flags...).start()
+	ben.put(want, "fruit/pear", "green") // redirected
 	anna.Kill()
-	check(ben)
+	ben.check(want)
 
-	write(ben, "plum", "blue")
-	if err := ben.End(t.Context(), syscall.SIGTERM); err != nil { // flushes, so ben returns with data
+	ben.put(want, "plum", "blue")
+	if err := ben.Stop(); err != nil { // flushes, so ben returns with data
 		t.Fatal(err)
 	}
-	anna.Restart()
-	check(anna)
+	anna.start().check(want)
 
-	write(anna, "apple", "")
-	exampletest.AwaitTrim(t, cluster.URL(), stream, func() { write(anna, "filler", strings.Repeat("x", 500)) })
+	anna.put(want, "apple", "")
+	exampletest.AwaitTrim(t, cluster.URL(), stream, func() { anna.put(want, "filler", strings.Repeat("x", 500)) })
 	if err := cluster.Kill("n1"); err != nil {
 		t.Fatal(err)
 	}
-	write(anna, "plum", "ripe")
+	anna.put(want, "plum", "ripe")
 	anna.Kill()
-	ben.Restart()
-	check(ben)
+	ben.start().check(want)
 }
 
 // TestPeers_Slow fails if a write that has left the log is missing after both homes are killed, and one loses its disk.
 func TestPeers_Slow(t *testing.T) {
 	longtest.Slow(t)
-	url := clienttest.Start(t).URL()
-	all := exampletest.StartPeers(t, 5, "-url", url, "-lease", "1s", "-snapshot-bytes", "2000", "-partitions", "5")
+	cluster := clienttest.Start(t)
+	all, peers := make([]*instance, 5), make([]string, 5)
+	for n := range all {
+		all[n] = newInstance(t, cluster, "-snapshot-bytes", "2000", "-partitions", "5")
+		peers[n] = all[n].Addr
+	}
+	for _, i := range all {
+		i.flags = append(i.flags, "-peers", strings.Join(peers, ","))
+		i.start()
+	}
 	partitionOf := func(key string) uint32 { return crc32.ChecksumIEEE([]byte(key)) % 5 }
 	n, filler := partitionOf("apple"), "x"
 	for partitionOf(filler) != n {
 		filler += "x"
 	}
 	home, partner, other, stream := all[n], all[(n+1)%5], all[(n+2)%5], fmt.Sprintf("kv_%d_of_5", n+1)
-	other.Do(http.MethodPut, "/apple", "red")
-	exampletest.AwaitTrim(t, url, stream, func() { other.Do(http.MethodPut, "/"+filler, strings.Repeat("x", 500)) })
+	want := map[string]string{}
+	other.put(want, "apple", "red")
+	exampletest.AwaitTrim(t, cluster.URL(), stream, func() { other.put(want, filler, strings.Repeat("x", 500)) })
 	home.Kill()
 	partner.Kill()
 	if err := os.RemoveAll(home.Dir); err != nil {
 		t.Fatal(err)
 	}
-	home.Restart()
-	partner.Restart()
-	home.Do(http.MethodPost, "/flush/"+stream, "") // waits until it has the partition again
+	home.start()
+	partner.start()
+	home.do("POST", "flush/"+stream, "", http.StatusOK) // waits until it has the partition again
 	partner.Kill()
-	if status, got := other.Do(http.MethodGet, "/apple", ""); got != "red" {
-		t.Fatalf("GET apple: %d %q", status, got)
+	other.check(want)
+}
+
+// TestAdd fails if a sum is wrong, or if a refused addition changes the value or stops the replica.
+func TestAdd(t *testing.T) {
+	anna := newInstance(t, clienttest.Start(t), "-lease", "10s").start()
+	want := map[string]string{"new": "-2"}
+	anna.put(want, "apple", "red")
+	anna.put(want, "most", "9223372036854775807")
+	anna.put(want, "least", "-9223372036854775808")
+	anna.do("PATCH", "new", "3", http.StatusOK)
+	if sum := anna.do("PATCH", "new", "-5", http.StatusOK); sum != "-2" {
+		t.Errorf("the sum is %s, want -2", sum)
 	}
+	anna.do("PATCH", "new", "one", http.StatusBadRequest)
+	anna.do("PATCH", "apple", "1", http.StatusConflict)
+	anna.do("PATCH", "most", "1", http.StatusConflict)
+	anna.do("PATCH", "least", "-1", http.StatusConflict)
+	anna.check(want)
 }
 
 // TestRestore fails if a snapshot has later writes, or if one that turns out to be corrupt changes the store.

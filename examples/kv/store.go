@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
+	"strconv"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
@@ -17,7 +18,7 @@ import (
 	"github.com/walle-log/walle/client"
 )
 
-// store is the state machine. Its commands are Pebble batches, which is what Pebble's own log would hold.
+// store is the state machine. Most of its commands are Pebble batches, which is what Pebble's own log would hold.
 //
 // Each batch also stores its position in the log. A crash loses the memtables, and leaves the data as it was after
 // some earlier batch, together with that batch's position. The replica then replays the log from there.
@@ -41,11 +42,17 @@ func openStore(dir string) (*store, error) {
 	return &store{db: db, dir: dir}, err
 }
 
+// commands has the store's commands by name. A new version may add names, but must not change or remove any.
+var commands = map[string]func(*store, client.Command) (any, error){"batch": (*store).apply, "add": (*store).add}
+
 // state describes the store to Replicate.
 func (s *store) state() (client.State, error) {
 	at, err := s.position(s.db)
-	commands := map[string]func(client.Command) (any, error){"batch": s.apply}
-	return client.State{Applied: at, Commands: commands, Snapshot: s.snapshot, Restore: s.restore}, err
+	bound := map[string]func(client.Command) (any, error){}
+	for name, command := range commands {
+		bound[name] = func(c client.Command) (any, error) { return command(s, c) }
+	}
+	return client.State{Applied: at, Commands: bound, Snapshot: s.snapshot, Restore: s.restore}, err
 }
 
 func (s *store) position(from pebble.Reader) (at client.Position, err error) {
@@ -71,10 +78,39 @@ func (s *store) apply(c client.Command) (any, error) {
 	if err := batch.SetRepr(bytes.Clone(c.Data)); err != nil { // Pebble reuses a batch's memory
 		return nil, err
 	}
-	if err := batch.Set(s.key(positionKey), encodePosition(c.Position), nil); err != nil {
+	return nil, s.commit(batch, c.Position)
+}
+
+// add adds to the number in a key, which is 0 if the key is missing. The data is 8 bytes for the amount, and then the key.
+// The result is the sum, or nil if the value is no number or would overflow. An error would stop the replica.
+func (s *store) add(c client.Command) (any, error) {
+	amount, key := int64(binary.BigEndian.Uint64(c.Data)), s.key(userStart+string(c.Data[8:]))
+	text := "0"
+	if value, closer, err := s.db.Get(key); err == nil {
+		text = string(value)
+		closer.Close()
+	} else if !errors.Is(err, pebble.ErrNotFound) {
 		return nil, err
 	}
-	return nil, batch.Commit(pebble.NoSync)
+	batch := s.db.NewBatch()
+	defer batch.Close()
+	number, err := strconv.ParseInt(text, 10, 64)
+	sum := number + amount
+	if overflows := (sum < number) != (amount < 0); err != nil || overflows {
+		return nil, s.commit(batch, c.Position)
+	}
+	if err := batch.Set(key, strconv.AppendInt(nil, sum, 10), nil); err != nil {
+		return nil, err
+	}
+	return sum, s.commit(batch, c.Position)
+}
+
+// commit stores the changes of a command together with its position.
+func (s *store) commit(batch *pebble.Batch, at client.Position) error {
+	if err := batch.Set(s.key(positionKey), encodePosition(at), nil); err != nil {
+		return err
+	}
+	return batch.Commit(pebble.NoSync)
 }
 
 // A snapshot is a sequence of pairs, in the order of their keys.

@@ -48,8 +48,16 @@ type Instance struct {
 // Start starts an instance, which ends with the test. It does not wait until the instance serves.
 func Start(t testing.TB, flags ...string) *Instance {
 	t.Helper()
-	i := reserve(t, flags)
+	ports, err := port.Hold(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { ports.Close() })
+	dir := t.TempDir()
+	i := &Instance{Addr: ports.Addr(0), Dir: filepath.Join(dir, "data"), t: t, log: filepath.Join(dir, "log")}
+	i.flags = append([]string{"-listen", i.Addr, "-dir", i.Dir}, flags...)
 	i.Restart()
+	t.Cleanup(func() { i.Kill() })
 	return i
 }
 
@@ -70,39 +78,6 @@ func (i *Instance) Output() string {
 		i.t.Fatal(err)
 	}
 	return string(text)
-}
-
-// StartPeers starts n instances, each with the addresses of all in -peers.
-func StartPeers(t testing.TB, n int, flags ...string) []*Instance {
-	t.Helper()
-	all, addresses := make([]*Instance, n), make([]string, n)
-	for k := range n {
-		all[k] = reserve(t, flags)
-		addresses[k] = all[k].Addr
-	}
-	for _, i := range all {
-		i.flags = append(i.flags, "-peers", strings.Join(addresses, ","))
-		i.Restart()
-	}
-	return all
-}
-
-func reserve(t testing.TB, flags []string) *Instance {
-	t.Helper()
-	ports, err := port.Hold(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	i := &Instance{Addr: ports.Addr(0), Dir: filepath.Join(dir, "data"), t: t, log: filepath.Join(dir, "log")}
-	i.flags = append([]string{"-listen", i.Addr, "-dir", i.Dir}, flags...)
-	t.Cleanup(func() {
-		if i.Process != nil {
-			i.Kill()
-		}
-		ports.Close()
-	})
-	return i
 }
 
 // Restart starts an instance that has ended.

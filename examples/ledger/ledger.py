@@ -72,6 +72,8 @@ class Ledger:
         with self.changed:
             if entry.row["snapshot"] is not None:
                 self.state, self.last_snapshot = State(**entry.row["snapshot"]), entry.entry_id
+            elif entry.row["payment"] is None:  # Skipping the entry would leave it out of the next snapshot.
+                raise RuntimeError(f"entry {entry.entry_id} is of a kind that only a later version knows")
             elif entry.entry_id == self.applied + 1:
                 self.state.apply(entry.row["payment"])
             else:

@@ -43,6 +43,7 @@ func TestLeader_Slow(t *testing.T) {
 	ben.says(t, "ben has done job")
 
 	thief := connect(t, c.DSN(2))
+	mustExec(t, thief, "SET walle_client.service = 'scheduler'")
 	mustExec(t, thief, "CLAIM STREAM jobs FORCE")
 	ben.says(t, "ben stops leading: ")
 	ben.says(t, "ben waits")

@@ -33,7 +33,7 @@ func main() {
 	defer c.Close() // resigns, so that the next leader need not wait for the lease
 	for {
 		log.Printf("%s waits for its turn", *name)
-		claim, err := c.Campaign(ctx, "jobs", client.Options{Name: *name, Lease: 3 * time.Second, Create: true})
+		claim, err := c.Campaign(ctx, "jobs", client.Options{Name: *name, Service: "scheduler", Lease: 3 * time.Second, Create: true})
 		if err != nil {
 			log.Print(err)
 			return

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/internal/slt"
 )
 
 // TestTableScripts runs the scripts about the columns of tables in this process, where they also meet the mutants and the
@@ -22,13 +22,13 @@ func TestDraftScripts(t *testing.T) {
 func runScripts(t *testing.T, names ...string) {
 	t.Parallel()
 	s := serve(t, 1)
-	target := sqltests.Target{System: "walle", Protocol: sqltests.Extended, Nodes: 1}
-	target.Open = func(ctx context.Context, _ int) (sqltests.Session, error) {
-		return sqltests.Open(ctx, s.dsn(0), target.Protocol)
+	target := slt.Target{System: "walle", Protocol: slt.Extended, Nodes: 1}
+	target.Open = func(ctx context.Context, _ int) (slt.Session, error) {
+		return slt.Open(ctx, s.dsn(0), target.Protocol)
 	}
 	for _, name := range names {
-		script := must(sqltests.Parse(name, string(must(os.ReadFile("../sqltests/slt/"+name)))))
-		problems, _ := sqltests.RunScript(t.Context(), target, script)
+		script := must(slt.Parse(name, string(must(os.ReadFile("../sqltests/slt/"+name)))))
+		problems, _ := slt.RunScript(t.Context(), target, script)
 		for _, problem := range problems {
 			t.Error(problem)
 		}

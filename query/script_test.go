@@ -15,9 +15,9 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 	"github.com/pganalyze/pg_query_go/v5/parser"
 
+	"github.com/walle-log/walle/internal/slt"
 	"github.com/walle-log/walle/query/datum"
 	"github.com/walle-log/walle/query/pgerror"
-	"github.com/walle-log/walle/sqltests"
 )
 
 // TestScripts runs the queries that PostgreSQL has answered, without a server. go test ./sqltests runs
@@ -27,9 +27,9 @@ func TestScripts(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no scripts: %v", err)
 	}
-	target := sqltests.Target{
-		System: "walle", Protocol: sqltests.Simple, Nodes: 1,
-		Open: func(context.Context, int) (sqltests.Session, error) { return &scriptSession{env: memEnv()}, nil },
+	target := slt.Target{
+		System: "walle", Protocol: slt.Simple, Nodes: 1,
+		Open: func(context.Context, int) (slt.Session, error) { return &scriptSession{env: memEnv()}, nil },
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".slt"), func(t *testing.T) {
@@ -41,11 +41,11 @@ func TestScripts(t *testing.T) {
 			if strings.Contains(string(text), "\nstream ") {
 				t.Skip("appends to a stream")
 			}
-			script, err := sqltests.Parse(filepath.Base(file), string(text))
+			script, err := slt.Parse(filepath.Base(file), string(text))
 			if err != nil {
 				t.Fatal(err)
 			}
-			problems, _ := sqltests.RunScript(t.Context(), target, script)
+			problems, _ := slt.RunScript(t.Context(), target, script)
 			for _, p := range problems {
 				t.Errorf("%s", p)
 			}
@@ -58,14 +58,14 @@ type scriptSession struct{ env Env }
 
 var setting = regexp.MustCompile(`^(?i:SET (\w+) ?(?:=|TO) ?'(.*)'|RESET (\w+))$`)
 
-func (s *scriptSession) Exec(ctx context.Context, sql string, args []*string) (sqltests.Result, error) {
+func (s *scriptSession) Exec(ctx context.Context, sql string, args []*string) (slt.Result, error) {
 	if m := setting.FindStringSubmatch(sql); m != nil {
 		name, value := strings.ToLower(m[1]+m[3]), m[2]
 		if m[3] != "" {
 			value = newMemSession().settings[name]
 		}
 		_, err := s.env.Session.Set(name, &value, false)
-		return sqltests.Result{}, err
+		return slt.Result{}, err
 	}
 	result, err := s.query(ctx, sql, args)
 	if err == nil {
@@ -73,19 +73,19 @@ func (s *scriptSession) Exec(ctx context.Context, sql string, args []*string) (s
 	}
 	told, ok := errors.AsType[*pgerror.Error](err)
 	if !ok {
-		return sqltests.Result{}, err
+		return slt.Result{}, err
 	}
-	return sqltests.Result{Failed: true, Error: scriptError(told, sql)}, nil
+	return slt.Result{Failed: true, Error: scriptError(told, sql)}, nil
 }
 
-func (s *scriptSession) query(ctx context.Context, sql string, args []*string) (sqltests.Result, error) {
+func (s *scriptSession) query(ctx context.Context, sql string, args []*string) (slt.Result, error) {
 	tree, err := pg_query.Parse(sql)
 	if err != nil {
-		return sqltests.Result{}, syntaxError(err)
+		return slt.Result{}, syntaxError(err)
 	}
 	p, err := Plan(tree.Stmts[0].Stmt.GetSelectStmt(), s.env)
 	if err != nil {
-		return sqltests.Result{}, err
+		return slt.Result{}, err
 	}
 	codec, values := NewCodec(s.env), make([]Value, len(args))
 	for i, a := range args {
@@ -93,15 +93,15 @@ func (s *scriptSession) query(ctx context.Context, sql string, args []*string) (
 			continue
 		}
 		if values[i], err = codec.Parse(p.ParamTypes()[i], datum.TextFormat, []byte(*a)); err != nil {
-			return sqltests.Result{}, err
+			return slt.Result{}, err
 		}
 	}
 	rows, err := p.Execute(ctx, values)
 	if err != nil {
-		return sqltests.Result{}, err
+		return slt.Result{}, err
 	}
 	defer rows.Close()
-	result := sqltests.Result{Columns: len(p.Columns())}
+	result := slt.Result{Columns: len(p.Columns())}
 	for rows.Next(ctx) {
 		row := make([]*string, len(rows.Row()))
 		for i, v := range rows.Row() {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/walle-log/walle/internal/slt"
 	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/rig"
 	"github.com/walle-log/walle/tools/rig/pgrig"
@@ -62,9 +63,9 @@ func startOracle(ctx context.Context, valid installed.Versions, create func(*pgr
 func (o *Oracle) Close() error { return o.site.Close(nil) }
 
 // Target returns the oracle as a target for scripts.
-func (o *Oracle) Target(protocol Protocol) Target {
-	return Target{
+func (o *Oracle) Target(protocol slt.Protocol) slt.Target {
+	return slt.Target{
 		System: "postgresql", Protocol: protocol, Nodes: 1,
-		Open: func(ctx context.Context, _ int) (Session, error) { return Open(ctx, o.DSN(), protocol) },
+		Open: func(ctx context.Context, _ int) (slt.Session, error) { return slt.Open(ctx, o.DSN(), protocol) },
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/internal/slt"
 	"github.com/walle-log/walle/tools/longtest"
 )
 
@@ -50,11 +50,11 @@ func TestPgxOnPostgreSQL_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
 	o := oracle(t)
-	script, err := sqltests.Parse("setup", "stream app")
+	script, err := slt.Parse("setup", "stream app")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if problems, _ := sqltests.RunScript(t.Context(), o.Target(sqltests.Simple), script); len(problems) > 0 {
+	if problems, _ := slt.RunScript(t.Context(), o.Target(slt.Simple), script); len(problems) > 0 {
 		t.Fatal(problems)
 	}
 	testCommon(t, connect(t, o.DSN()))

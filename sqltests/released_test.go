@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/internal/slt"
 )
 
 var released = flag.String("released", "", "run the scripts of a release, whose package sqltests is in this `directory`")
@@ -52,17 +52,17 @@ func differencesOf(t *testing.T, script string) (list differences) {
 }
 
 // cut removes the records that do not run.
-func (list differences) cut(script *sqltests.Script) {
+func (list differences) cut(script *slt.Script) {
 	i := slices.IndexFunc(list, func(d difference) bool { return d.isLast })
 	if i >= 0 {
-		script.Records = slices.DeleteFunc(script.Records, func(r sqltests.Record) bool { return r.Line > list[i].line })
+		script.Records = slices.DeleteFunc(script.Records, func(r slt.Record) bool { return r.Line > list[i].line })
 	}
 }
 
 // unlisted returns the problems that the list does not excuse. The test fails if it has one that the script has not.
-func (list differences) unlisted(t *testing.T, problems []sqltests.Problem) []sqltests.Problem {
+func (list differences) unlisted(t *testing.T, problems []slt.Problem) []slt.Problem {
 	for _, d := range list {
-		isListed := func(p sqltests.Problem) bool { return p.Line == d.line && strings.Contains(p.Complaint, d.outcome) }
+		isListed := func(p slt.Problem) bool { return p.Line == d.line && strings.Contains(p.Complaint, d.outcome) }
 		if !slices.ContainsFunc(problems, isListed) {
 			t.Errorf("%s: line %d does not have the outcome %q", differencesFile, d.line, d.outcome)
 		}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/walle-log/walle/internal/slt"
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/longtest"
@@ -51,7 +52,7 @@ func TestScripts(t *testing.T) {
 		runScripts(t, given(t), names, rewritten)
 		return
 	}
-	run := func(name string, names []string, start func(*testing.T) sqltests.Target) {
+	run := func(name string, names []string, start func(*testing.T) slt.Target) {
 		if len(names) == 0 {
 			return
 		}
@@ -66,16 +67,16 @@ func TestScripts(t *testing.T) {
 		})
 	}
 	forOne, others := byNodes(t, names)
-	three := func(t *testing.T) sqltests.Target { return cluster(t, 3).Target(sqltests.Extended) }
-	run("postgresql_Slow", names, func(t *testing.T) sqltests.Target { return oracle(t).Target(sqltests.Simple) })
-	run("one", forOne, func(t *testing.T) sqltests.Target { return cluster(t, 1).Target(sqltests.Simple) })
+	three := func(t *testing.T) slt.Target { return cluster(t, 3).Target(slt.Extended) }
+	run("postgresql_Slow", names, func(t *testing.T) slt.Target { return oracle(t).Target(slt.Simple) })
+	run("one", forOne, func(t *testing.T) slt.Target { return cluster(t, 1).Target(slt.Simple) })
 	run("three", others, three)
 	run("three_Slow", forOne, three)
 }
 
 // byNodes separates the scripts that apply to a single node with the simple protocol from the others.
 func byNodes(t *testing.T, names []string) (forOne, others []string) {
-	one := sqltests.Target{System: "walle", Protocol: sqltests.Simple, Nodes: 1}
+	one := slt.Target{System: "walle", Protocol: slt.Simple, Nodes: 1}
 	for _, name := range names {
 		if script := readScript(t, name); script.Needs() == 1 || script.Skips(one) == "" {
 			forOne = append(forOne, name)
@@ -86,13 +87,13 @@ func byNodes(t *testing.T, names []string) (forOne, others []string) {
 	return forOne, others
 }
 
-func readScript(t *testing.T, name string) *sqltests.Script {
+func readScript(t *testing.T, name string) *slt.Script {
 	t.Helper()
 	text, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	script, err := sqltests.Parse(name, string(text))
+	script, err := slt.Parse(name, string(text))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +102,7 @@ func readScript(t *testing.T, name string) *sqltests.Script {
 
 // runScripts runs each script that has something to say about target. The first target to run a
 // script is the one to rewrite it: the oracle, where it can.
-func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten map[string]bool) {
+func runScripts(t *testing.T, target slt.Target, names []string, rewritten map[string]bool) {
 	for _, name := range names {
 		t.Run(strings.TrimSuffix(filepath.Base(name), ".slt"), func(t *testing.T) {
 			script := readScript(t, name)
@@ -122,7 +123,7 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 				}
 				target = cluster(t, target.Nodes).Target(target.Protocol)
 			}
-			problems, actual := sqltests.RunScript(t.Context(), target, script)
+			problems, actual := slt.RunScript(t.Context(), target, script)
 			if *rewrite && !rewritten[name] {
 				rewritten[name] = true
 				if err := os.WriteFile(name, []byte(actual), 0o644); err != nil {
@@ -138,9 +139,9 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 }
 
 // given is the target of -dsn.
-func given(t *testing.T) sqltests.Target {
+func given(t *testing.T) slt.Target {
 	system := "postgresql"
-	s, err := sqltests.Open(t.Context(), dsns[0], sqltests.Simple)
+	s, err := slt.Open(t.Context(), dsns[0], slt.Simple)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,10 +153,10 @@ func given(t *testing.T) sqltests.Target {
 	if strings.Contains(strings.ToLower(*res.Rows[0][0]), "walle") {
 		system = "walle"
 	}
-	return sqltests.Target{
-		System: system, Protocol: sqltests.Simple, Nodes: len(dsns),
-		Open: func(ctx context.Context, node int) (sqltests.Session, error) {
-			return sqltests.Open(ctx, dsns[node-1], sqltests.Simple)
+	return slt.Target{
+		System: system, Protocol: slt.Simple, Nodes: len(dsns),
+		Open: func(ctx context.Context, node int) (slt.Session, error) {
+			return slt.Open(ctx, dsns[node-1], slt.Simple)
 		},
 	}
 }
@@ -228,7 +229,7 @@ func walleBinary(t testing.TB) string {
 
 func TestMain(m *testing.M) {
 	flag.Func("dsn", "run against the servers of this `DSN` (several hosts, or repeated: several nodes)", func(s string) error {
-		nodes, err := sqltests.SplitDSN(s)
+		nodes, err := slt.SplitDSN(s)
 		dsns = append(dsns, nodes...)
 		return err
 	})

@@ -21,7 +21,7 @@ import (
 
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/launch"
-	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/internal/slt"
 )
 
 // storedClusters lists the releases whose data is also stored for several nodes. Their cluster versions are 1, 5, 7, 10
@@ -325,7 +325,7 @@ func (n storedNode) rows(ctx context.Context, sql string) (rows []string, _ erro
 		return nil, err
 	}
 	defer s.Close(ctx)
-	var result sqltests.Result
+	var result slt.Result
 	for statement := range strings.SplitSeq(sql, "; ") {
 		if result, err = s.Exec(ctx, statement, nil); err != nil {
 			return nil, err

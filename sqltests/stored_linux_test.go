@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/internal/launch"
-	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/internal/slt"
 )
 
 // storedDir has three files for each release R:
@@ -133,8 +133,8 @@ func newStoredNode(t *testing.T) storedNode {
 
 func (n storedNode) dsn() string { return "postgres://walle@" + n.SQL + "/walle?sslmode=disable" }
 
-func (n storedNode) connect(ctx context.Context, _ int) (sqltests.Session, error) {
-	return sqltests.Open(ctx, n.dsn(), sqltests.Simple)
+func (n storedNode) connect(ctx context.Context, _ int) (slt.Session, error) {
+	return slt.Open(ctx, n.dsn(), slt.Simple)
 }
 
 // start returns when the node accepts sessions.
@@ -166,8 +166,8 @@ func (n storedNode) trySession(ctx context.Context) error {
 }
 
 func (n storedNode) runScript(name string) {
-	target := sqltests.Target{System: "walle", Protocol: sqltests.Simple, Nodes: 1, Open: n.connect}
-	problems, _ := sqltests.RunScript(n.t.Context(), target, readScript(n.t, filepath.Join(storedDir, name+".slt")))
+	target := slt.Target{System: "walle", Protocol: slt.Simple, Nodes: 1, Open: n.connect}
+	problems, _ := slt.RunScript(n.t.Context(), target, readScript(n.t, filepath.Join(storedDir, name+".slt")))
 	for _, p := range problems {
 		n.t.Error(p)
 	}

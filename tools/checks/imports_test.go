@@ -21,7 +21,7 @@ var homes = map[string][]string{
 	"github.com/pganalyze/pg_query_go":        {"query", "pgfront"},
 	"github.com/jackc/pgerrcode":              {"query", "pgfront"},
 	"github.com/jackc/pgproto3":               {"pgfront"},
-	"github.com/jackc/pgx":                    {"query", "pgfront", "client", "internal/pghost", "failover", "cmd", "sqltests", "tools", "examples"},
+	"github.com/jackc/pgx":                    {"query", "pgfront", "client", "internal/pghost", "internal/slt", "failover", "cmd", "sqltests", "tools", "examples"},
 	"github.com/spf13/cobra":                  {"cmd"},
 	"github.com/cockroachdb/datadriven":       {}, // tests only, as are the next
 	"github.com/anishathalye/porcupine":       {"tools"},

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/internal/slt"
 )
 
 // A corpus holds the queries of test scripts, split into tokens. Exchanging tokens between them produces queries that
@@ -50,12 +50,12 @@ func loadCorpus(glob string) (*corpus, error) {
 		if err != nil {
 			return nil, err
 		}
-		script, err := sqltests.Parse(file, string(text))
+		script, err := slt.Parse(file, string(text))
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range script.Records {
-			if run, ok := r.Step.(sqltests.Run); ok && isQuery(run.SQL) && !unsteady.MatchString(run.SQL) {
+			if run, ok := r.Step.(slt.Run); ok && isQuery(run.SQL) && !unsteady.MatchString(run.SQL) {
 				c.add(filepath.Base(file), run.SQL)
 			}
 		}

@@ -1,4 +1,4 @@
-package sqltests
+package slt
 
 import (
 	"slices"

@@ -28,7 +28,7 @@ func runScripts(t *testing.T, names ...string) {
 	}
 	for _, name := range names {
 		script := must(slt.Parse(name, string(must(os.ReadFile("../sqltests/slt/"+name)))))
-		problems, _ := slt.RunScript(t.Context(), target, script)
+		problems := slt.RunScript(t.Context(), target, script).Problems
 		for _, problem := range problems {
 			t.Error(problem)
 		}

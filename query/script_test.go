@@ -45,7 +45,7 @@ func TestScripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			problems, _ := slt.RunScript(t.Context(), target, script)
+			problems := slt.RunScript(t.Context(), target, script).Problems
 			for _, p := range problems {
 				t.Errorf("%s", p)
 			}

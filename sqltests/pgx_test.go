@@ -54,7 +54,7 @@ func TestPgxOnPostgreSQL_Slow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if problems, _ := slt.RunScript(t.Context(), o.Target(slt.Simple), script); len(problems) > 0 {
+	if problems := slt.RunScript(t.Context(), o.Target(slt.Simple), script).Problems; len(problems) > 0 {
 		t.Fatal(problems)
 	}
 	testCommon(t, connect(t, o.DSN()))

@@ -123,10 +123,10 @@ func runScripts(t *testing.T, target slt.Target, names []string, rewritten map[s
 				}
 				target = cluster(t, target.Nodes).Target(target.Protocol)
 			}
-			problems, actual := slt.RunScript(t.Context(), target, script)
+			problems := slt.RunScript(t.Context(), target, script).Problems
 			if *rewrite && !rewritten[name] {
 				rewritten[name] = true
-				if err := os.WriteFile(name, []byte(actual), 0o644); err != nil {
+				if err := os.WriteFile(name, []byte(script.Rewrite(problems)), 0o644); err != nil {
 					t.Fatal(err)
 				}
 				return
@@ -229,7 +229,7 @@ func walleBinary(t testing.TB) string {
 
 func TestMain(m *testing.M) {
 	flag.Func("dsn", "run against the servers of this `DSN` (several hosts, or repeated: several nodes)", func(s string) error {
-		nodes, err := slt.SplitDSN(s)
+		nodes, err := sqltests.SplitDSN(s)
 		dsns = append(dsns, nodes...)
 		return err
 	})

@@ -167,7 +167,7 @@ func (n storedNode) trySession(ctx context.Context) error {
 
 func (n storedNode) runScript(name string) {
 	target := slt.Target{System: "walle", Protocol: slt.Simple, Nodes: 1, Open: n.connect}
-	problems, _ := slt.RunScript(n.t.Context(), target, readScript(n.t, filepath.Join(storedDir, name+".slt")))
+	problems := slt.RunScript(n.t.Context(), target, readScript(n.t, filepath.Join(storedDir, name+".slt"))).Problems
 	for _, p := range problems {
 		n.t.Error(p)
 	}

@@ -144,7 +144,7 @@ func (c *Cluster) await(ctx context.Context, node int, query string) error {
 		if err != nil {
 			return err
 		}
-		defer closeSession(ctx, &session{Session: s})
+		defer closeSession(ctx, s)
 		res, err := s.Exec(ctx, query, nil)
 		switch {
 		case err != nil:

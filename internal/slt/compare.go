@@ -65,7 +65,7 @@ func cell(v *string) string {
 
 func plain(v string) bool {
 	return v != "NULL" && v != "(empty)" && v[0] != '"' && v == strings.TrimSpace(v) &&
-		!strings.Contains(v, "  ") && strings.IndexFunc(v, unicode.IsControl) < 0
+		!strings.Contains(v, "  ") && strings.IndexFunc(v, unicode.IsControl) < 0 && !header.MatchString(v)
 }
 
 // parseCells reads what a script expects.
@@ -165,11 +165,11 @@ func judgeFailure(want Failure, res Result) (string, []string) {
 	actual := strings.Split(res.Error, "\n")
 	switch {
 	case !res.Failed && want.Pattern != nil:
-		return fmt.Sprintf("succeeded, expected an error like %v", patternText(want)), nil
+		return fmt.Sprintf("succeeded, expected an error like %v", patternText(want.Pattern)), nil
 	case !res.Failed:
 		return "succeeded, expected the error\n" + indent(want.Text), nil
 	case want.Pattern != nil && !want.Pattern.MatchString(res.Error):
-		return fmt.Sprintf("expected an error like\n    %s\nactual error\n%s", patternText(want), indent(res.Error)), actual
+		return fmt.Sprintf("expected an error like\n    %s\nactual error\n%s", patternText(want.Pattern), indent(res.Error)), actual
 	case want.Pattern == nil && want.Text != res.Error:
 		return "errors differ\n" + diff(strings.Split(want.Text, "\n"), actual), actual
 	}
@@ -177,7 +177,7 @@ func judgeFailure(want Failure, res Result) (string, []string) {
 }
 
 // patternText is the pattern as the script has it.
-func patternText(f Failure) string { return strings.TrimPrefix(f.Pattern.String(), "(?s)") }
+func patternText(re *regexp.Regexp) string { return strings.TrimPrefix(re.String(), "(?s)") }
 
 func judgeRows(want Rows, res Result, threshold int) (string, []string) {
 	if want.SQLite {
@@ -199,44 +199,8 @@ func judgeRows(want Rows, res Result, threshold int) (string, []string) {
 	if slices.EqualFunc(expected, got, slices.Equal) || slices.EqualFunc(expected, hashed, slices.Equal) {
 		return "", got.lines()
 	}
-	return "results differ\n" + diff(expected.lines(), got.lines()), got.lines()
+	both := slices.Concat(expected, got).lines() // aligned together, so that equal rows are equal lines
+	return "results differ\n" + diff(both[:len(expected)], both[len(expected):]), got.lines()
 }
 
 func indent(s string) string { return "    " + strings.ReplaceAll(s, "\n", "\n    ") }
-
-// diff shows the changes from want (-) to got (+), based on their longest common subsequence.
-func diff(want, got []string) string {
-	const most = 2000 // the most lines for which the quadratic table below is affordable
-	if len(want) > most || len(got) > most {
-		return fmt.Sprintf("    - %d rows\n    + %d rows", len(want), len(got))
-	}
-	common := make([][]int, len(want)+1) // common[i][j] is the length of the common subsequence of want[i:] and got[j:]
-	for i := range common {
-		common[i] = make([]int, len(got)+1)
-	}
-	for i, w := range slices.Backward(want) {
-		for j := len(got) - 1; j >= 0; j-- {
-			if w == got[j] {
-				common[i][j] = common[i+1][j+1] + 1
-			} else {
-				common[i][j] = max(common[i+1][j], common[i][j+1])
-			}
-		}
-	}
-	var b strings.Builder
-	b.WriteString("    (- expected, + actual)")
-	for i, j := 0, 0; i < len(want) || j < len(got); {
-		switch {
-		case i < len(want) && j < len(got) && want[i] == got[j]:
-			b.WriteString("\n      " + want[i])
-			i, j = i+1, j+1
-		case j == len(got) || i < len(want) && common[i+1][j] >= common[i][j+1]:
-			b.WriteString("\n    - " + want[i])
-			i++
-		default:
-			b.WriteString("\n    + " + got[j])
-			j++
-		}
-	}
-	return b.String()
-}

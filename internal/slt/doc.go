@@ -3,7 +3,7 @@
 //
 // # The dialect
 //
-// It is sqllogictest's. A script is a list of records separated by empty lines; # begins a comment line.
+// docs/guide/test.md teaches it to users. It is sqllogictest's. A script is a list of records separated by empty lines; # begins a comment line.
 //
 //	statement ok                       the SQL that follows must succeed
 //	statement count N                  … and report N rows in its command tag
@@ -54,8 +54,9 @@
 //
 // # Where to start
 //
-// script.go holds the records, parse.go reads them, run.go runs them over sessions (session.go). compare.go judges
-// results, rewrite.go writes them back. cluster.go starts the nodes that a script may kill and pause.
+// script.go holds the records, parse.go reads them, run.go runs them over its named sessions (sessions.go), each of
+// which is a connection (session.go). compare.go judges results, rewrite.go writes them back. cluster.go starts the
+// nodes that a script may kill and pause, and borrowed.go protects the streams of a cluster that is in use.
 //
 // To test it: go test ./internal/slt
 package slt

@@ -1,6 +1,7 @@
 package slt
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -28,8 +29,13 @@ type parser struct {
 	next  int // index of the line to read
 }
 
+// A syntaxError begins with the file and the line.
+type syntaxError string
+
+func (e syntaxError) Error() string { return string(e) }
+
 func (p *parser) errorf(line int, format string, args ...any) error {
-	return fmt.Errorf("%s:%d: %s", p.name, line, fmt.Sprintf(format, args...))
+	return syntaxError(fmt.Sprintf("%s:%d: %s", p.name, line, fmt.Sprintf(format, args...)))
 }
 
 // records reads records up to the end of the file, or to the end of the enclosing loop.
@@ -91,7 +97,11 @@ func (p *parser) record() (rec Record, ok bool, err error) {
 				return rec, false, p.errorf(rec.Line, "bind: %v", err)
 			}
 		default:
-			if rec.Step, err = p.step(word, rest); err != nil {
+			rec.Step, err = p.step(word, rest)
+			if _, located := errors.AsType[syntaxError](err); located { // it is from the body of a loop
+				return rec, false, err
+			}
+			if err != nil {
 				return rec, false, p.errorf(rec.Line, "%v", err)
 			}
 			run, isRun := rec.Step.(Run)
@@ -222,8 +232,17 @@ func (p *parser) failure(arg string) (Step, error) {
 	return p.run(f)
 }
 
+var (
+	// header matches the first line of a statement or query.
+	header = regexp.MustCompile(`^\s*(statement (ok|count|error)|query (error|[IRTB]+))( |$)`)
+	// dashes matches the line ----, also if it is mistyped. The server would take such a line for a comment, and the
+	// expected rows for more SQL.
+	dashes = regexp.MustCompile(`^\s*-{3,}\s*$`)
+)
+
 // run reads the SQL of a record, and the expected result that follows the line "----".
 func (p *parser) run(expect Expectation) (Step, error) {
+	start := p.next
 	r := Run{SQL: p.sql(), Expect: expect}
 	if r.SQL == "" {
 		return nil, fmt.Errorf("no SQL follows")
@@ -231,6 +250,9 @@ func (p *parser) run(expect Expectation) (Step, error) {
 	r.WantFrom = p.next
 	want, separated := p.want()
 	r.WantTo = p.next
+	if i := slices.IndexFunc(p.lines[start:p.next], header.MatchString); i >= 0 {
+		return nil, fmt.Errorf("an empty line must end this record before line %d", start+i+1)
+	}
 	switch e := expect.(type) {
 	case Rows:
 		e.Lines = want
@@ -252,7 +274,7 @@ func (p *parser) run(expect Expectation) (Step, error) {
 // sql reads lines up to an empty line or ----, which it does not consume.
 func (p *parser) sql() string {
 	start := p.next
-	for p.next < len(p.lines) && !ends(p.lines[p.next]) && p.lines[p.next] != "----" {
+	for p.next < len(p.lines) && !ends(p.lines[p.next]) && !dashes.MatchString(p.lines[p.next]) {
 		p.next++
 	}
 	return strings.Join(p.lines[start:p.next], "\n")
@@ -260,7 +282,7 @@ func (p *parser) sql() string {
 
 // want reads the line "----" and the lines that follow it, up to an empty line.
 func (p *parser) want() (lines []string, separated bool) {
-	if p.next == len(p.lines) || p.lines[p.next] != "----" {
+	if p.next == len(p.lines) || !dashes.MatchString(p.lines[p.next]) {
 		return nil, false
 	}
 	p.next++

@@ -89,7 +89,7 @@ func TestParse(t *testing.T) {
 		}
 	}
 	failure := script.Records[2].Step.(Run).Expect.(Failure)
-	if got := patternText(failure); got != "42P07: .*exists" {
+	if got := patternText(failure.Pattern); got != "42P07: .*exists" {
 		t.Errorf("pattern %q", got)
 	}
 	if got := script.Records[3].Only; !reflect.DeepEqual(got, []string{"walle", "three"}) {
@@ -113,6 +113,8 @@ func TestParseRefuses(t *testing.T) {
 		"end without loop":       {"end", "end without loop"},
 		"async of a directive":   {"async\nhalt", "before a statement or query"},
 		"bind without its quote": {"bind 'x\nhalt", "unterminated quote"},
+		"no empty line":          {"query I\nSELECT 1\n----\n1\nstatement ok\nSELECT 2", "x:1: an empty line must end this record before line 5"},
+		"mistyped dashes":        {"statement ok\nSELECT 1\n--- \nx", "no rows to expect"},
 		"node without action":    {"node 1 shoot", "one of kill"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,10 +1,11 @@
 package slt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +20,14 @@ type Target struct {
 	Open func(ctx context.Context, node int) (Session, error)
 	// Act kills, starts, stops, pauses or resumes a node; it is nil if the tests do not control the nodes.
 	Act func(ctx context.Context, node int, action string, flags ...string) error
+
+	// Borrowed says that the cluster may have streams that matter. The directive stream then drops only what it has
+	// created itself, and does so at the end of the script too.
+	Borrowed bool
+	// Timeout, unless 0, limits the wait for an answer, for a notice, and for a query with retry to agree.
+	Timeout time.Duration
+	// StopsAt, unless nil, reports whether a script ends at a problem although it could go on.
+	StopsAt func(Kind) bool
 }
 
 // Tags are what skipif and onlyif see.
@@ -28,26 +37,18 @@ func (t Target) Tags() map[string]bool {
 	}
 }
 
-// A Problem is a record whose outcome was not the expected one.
-type Problem struct {
-	File, SQL, Complaint string
-	Line                 int
-}
-
-func (p Problem) String() string {
-	s := fmt.Sprintf("%s:%d: %s", p.File, p.Line, p.Complaint)
-	if p.SQL != "" {
-		s += "\n  SQL:\n" + indent(p.SQL)
-	}
-	return s
-}
-
-// Limits of a run. A record that reaches one of them is a problem of its script.
+// The limits of a record, unless Target.Timeout is set. A record that reaches one of them is a problem of its script.
 const (
-	recordTimeout = 60 * time.Second // for one answer
+	answerTimeout = 60 * time.Second // for one answer
 	retryTimeout  = 20 * time.Second // for a query with retry, or a notice
-	retryPause    = 20 * time.Millisecond
 )
+
+const retryPause = 20 * time.Millisecond
+
+// within returns a context that ends after a timeout, with a cause that names it.
+func within(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
+}
 
 // A runner runs one script. One goroutine uses it. Only async records run in goroutines of their own.
 type runner struct {
@@ -57,44 +58,26 @@ type runner struct {
 	sessions map[string]*session
 	current  string
 	vars     map[string]string
-	labels   map[string]string
+	labels   map[string][]string
 	paused   map[int]bool // the paused nodes
 	hashOver int
 	problems []Problem
-	edits    []edit
+	stopped  bool         // a problem has ended the script
+	checked  map[int]bool // the lines of the statements, queries and notices that have run
+	own      ownStreams
 	inLoop   bool
 }
 
-// A session is a Session, together with the work that the script has started on it.
-type session struct {
-	Session
-	node    int
-	pending *pending // the async record that it is busy with
-}
-
-type pending struct {
-	rec  Record
-	run  Run
-	done chan outcome // has capacity 1
-}
-
-type outcome struct {
-	res Result
-	err error
-}
-
-const defaultSession = "default"
-
-// RunScript runs a script against target. It returns the records whose outcomes were not the expected ones, and
-// the text of the script with its expectations replaced by the actual outcomes.
-func RunScript(ctx context.Context, target Target, script *Script) ([]Problem, string) {
+// RunScript runs a script against target.
+func RunScript(ctx context.Context, target Target, script *Script) Report {
 	r := &runner{
 		target: target, script: script, tags: target.Tags(), current: defaultSession,
-		sessions: map[string]*session{}, vars: map[string]string{}, labels: map[string]string{}, paused: map[int]bool{},
+		sessions: map[string]*session{}, vars: map[string]string{}, labels: map[string][]string{}, paused: map[int]bool{},
+		own: ownStreams{}, checked: map[int]bool{},
 	}
 	r.records(ctx, script.Records)
-	r.closeAll(ctx)
-	return r.problems, rewrite(script.Lines, r.edits)
+	r.closeAll(context.WithoutCancel(ctx))
+	return Report{Problems: r.problems, Checked: len(r.checked), Skipped: script.Checks() - len(r.checked)}
 }
 
 // errHalt ends a script early, without counting as a problem.
@@ -106,21 +89,41 @@ func (r *runner) records(ctx context.Context, recs []Record) bool {
 		if !rec.guarded(r.tags) {
 			continue
 		}
-		err := r.record(ctx, rec)
+		err := context.Cause(ctx)
+		if err == nil {
+			err = r.record(ctx, rec)
+		}
 		if errors.Is(err, errHalt) {
 			return false
 		}
 		if err != nil {
 			// Stop here: after a record that could not even be run, later failures would only confuse.
-			r.problem(rec.Line, "", err.Error())
+			_ = r.stop(Problem{Line: rec.Line, Kind: Broken, Complaint: err.Error()})
 			return false
 		}
 	}
 	return true
 }
 
-func (r *runner) problem(line int, sql, complaint string) {
-	r.problems = append(r.problems, Problem{File: r.script.Name, Line: line, SQL: sql, Complaint: complaint})
+func (r *runner) add(p Problem) {
+	p.File = r.script.Name
+	r.problems = append(r.problems, p)
+}
+
+// stop adds a problem that ends the script, and returns errHalt.
+func (r *runner) stop(p Problem) error {
+	r.add(p)
+	r.stopped = true
+	return errHalt
+}
+
+// differs adds a problem after which the script can go on. It returns errHalt if the target does not want that.
+func (r *runner) differs(p Problem) error {
+	if r.target.StopsAt != nil && r.target.StopsAt(p.Kind) {
+		return r.stop(p)
+	}
+	r.add(p)
+	return nil
 }
 
 // record runs one record. It returns an error only if the script cannot go on.
@@ -143,9 +146,9 @@ func (r *runner) record(ctx context.Context, rec Record) error {
 	case Reconnect:
 		return r.reconnect(ctx, step)
 	case Stream:
-		return r.stream(ctx, step)
+		return r.stream(ctx, rec.Line, step)
 	case Notice:
-		return r.notice(ctx, step)
+		return r.notice(ctx, rec, step)
 	case Await:
 		return r.await(ctx, step.Session)
 	case Cancel:
@@ -155,51 +158,52 @@ func (r *runner) record(ctx context.Context, rec Record) error {
 			return errHalt
 		}
 	case NodeAction:
-		if r.target.Act == nil {
-			return fmt.Errorf("the nodes of this target are not ours to %s", step.Action)
-		}
-		r.paused[step.Node] = step.Action == "pause"
-		if step.Action == "join" {
-			r.target.Nodes = max(r.target.Nodes, step.Node) // from here on sessions can be opened there
-		}
-		return r.target.Act(ctx, step.Node, step.Action, step.Flags...)
+		return r.act(ctx, step)
 	default:
 		return fmt.Errorf("no way to run a %T", step)
 	}
 	return nil
 }
 
+func (r *runner) act(ctx context.Context, a NodeAction) error {
+	if r.target.Act == nil {
+		return fmt.Errorf("the nodes of this target are not ours to %s", a.Action)
+	}
+	if err := r.target.Act(ctx, a.Node, a.Action, a.Flags...); err != nil {
+		return err
+	}
+	r.paused[a.Node] = a.Action == "pause"
+	if a.Action == "join" {
+		r.target.Nodes = max(r.target.Nodes, a.Node) // from here on sessions can be opened there
+	}
+	return nil
+}
+
 func (r *runner) run(ctx context.Context, rec Record, run Run) error {
-	s, err := r.session(ctx, r.current, 0)
+	s, err := r.idleSession(ctx)
 	if err != nil {
 		return err
 	}
-	if s.pending != nil {
-		return fmt.Errorf("session %s is busy with the async record of line %d", r.current, s.pending.rec.Line)
-	}
 	if rec.Async {
-		s.pending = &pending{rec: rec, run: run, done: make(chan outcome, 1)}
-		go func(p *pending) { p.done <- ask(ctx, s, run) }(s.pending)
+		ctx, abandon := context.WithCancel(ctx)
+		s.pending = &pending{rec: rec, run: run, done: make(chan outcome, 1), abandon: abandon}
+		go func(p *pending) {
+			defer abandon()
+			p.done <- s.ask(ctx, run)
+		}(s.pending)
 		return nil
 	}
-	out := ask(ctx, s, run)
+	out := s.ask(ctx, run)
 	if rows, ok := run.Expect.(Rows); ok && rows.Retry {
 		out = r.retry(ctx, s, run, out)
 	}
 	return r.check(rec, run, out)
 }
 
-func ask(ctx context.Context, s Session, run Run) outcome {
-	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
-	defer cancel()
-	res, err := s.Exec(ctx, run.SQL, run.Args)
-	return outcome{res, err}
-}
-
 // retry runs a query again until its outcome agrees or the time is over.
-func (r *runner) retry(ctx context.Context, s Session, run Run, out outcome) outcome {
-	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
-	defer cancel()
+func (r *runner) retry(ctx context.Context, s *session, run Run, out outcome) outcome {
+	// An attempt may outlast this limit, because interrupting the attempt would close the connection.
+	over := time.After(cmp.Or(r.target.Timeout, retryTimeout))
 	pause := time.NewTicker(retryPause)
 	defer pause.Stop()
 	for out.err == nil {
@@ -207,43 +211,53 @@ func (r *runner) retry(ctx context.Context, s Session, run Run, out outcome) out
 			return out
 		}
 		select {
-		case <-ctx.Done():
+		case <-over:
 			return out
 		case <-pause.C:
 		}
-		again := ask(ctx, s, run)
-		if ctx.Err() != nil {
-			return out
-		}
-		out = again
+		out = s.ask(ctx, run)
 	}
 	return out
 }
 
 // check compares an outcome with what the record expects.
 func (r *runner) check(rec Record, run Run, out outcome) error {
+	r.checked[rec.Line] = true
+	p := Problem{Line: rec.Line, SQL: run.SQL, Kind: Failed}
 	if out.err != nil {
-		r.problem(rec.Line, run.SQL, out.err.Error())
-		return errHalt // the session is of no more use
+		p.Complaint = out.err.Error()
+		return r.stop(p) // the session is of no more use
 	}
-	complaint, actual := judge(run.Expect, out.res, r.hashOver)
-	if complaint != "" {
-		r.problem(rec.Line, run.SQL, complaint)
-		if !r.inLoop {
-			r.edits = append(r.edits, editOf(rec.Line, run, out.res, actual)...)
-		}
-		return nil
+	var actual []string
+	if p.Complaint, actual = judge(run.Expect, out.res, r.hashOver); p.Complaint == "" {
+		return r.checkLabel(rec, run, actual)
 	}
+	if strings.HasPrefix(out.res.Error, connectionLost) {
+		p.Kind = Broken
+		return r.differs(p)
+	}
+	if edits := editOf(rec.Line, run, out.res, actual); !r.inLoop && !slices.ContainsFunc(edits, r.script.damages) {
+		p.edits = edits
+	}
+	if _, mustFail := run.Expect.(Failure); p.edits != nil && mustFail == out.res.Failed {
+		p.Kind = Outdated
+	}
+	return r.differs(p)
+}
+
+// checkLabel compares the rows of a query with those of the previous query that has its label.
+func (r *runner) checkLabel(rec Record, run Run, actual []string) error {
 	rows, ok := run.Expect.(Rows)
 	if !ok || rows.Label == "" {
 		return nil
 	}
-	got := strings.Join(actual, "\n")
-	if before, known := r.labels[rows.Label]; known && before != got {
-		r.problem(rec.Line, run.SQL, "differs from the earlier result labelled "+rows.Label)
+	before, known := r.labels[rows.Label]
+	r.labels[rows.Label] = actual
+	if !known || slices.Equal(before, actual) {
+		return nil
 	}
-	r.labels[rows.Label] = got
-	return nil
+	complaint := "differs from the earlier result labelled " + rows.Label + "\n" + diff(before, actual)
+	return r.differs(Problem{Line: rec.Line, SQL: run.SQL, Kind: Failed, Complaint: complaint})
 }
 
 func (r *runner) loop(ctx context.Context, l Loop) error {
@@ -260,174 +274,24 @@ func (r *runner) loop(ctx context.Context, l Loop) error {
 }
 
 func (r *runner) let(ctx context.Context, rec Record, l Let) error {
-	s, err := r.session(ctx, r.current, 0)
+	s, err := r.idleSession(ctx)
 	if err != nil {
 		return err
 	}
-	out := ask(ctx, s, r.expand(Run{SQL: l.SQL, Expect: OK{}}))
-	if out.err != nil {
-		return fmt.Errorf("let %s: %w", l.Var, out.err)
-	}
-	if out.res.Failed {
-		return fmt.Errorf("let %s: %s", l.Var, out.res.Error)
-	}
+	sql := r.subst(l.SQL)
+	out := s.ask(ctx, Run{SQL: sql})
 	last := out.res.Columns - 1
-	if len(out.res.Rows) != 1 || last < 0 || last > 0 && !l.Last || out.res.Rows[0][last] == nil {
-		return fmt.Errorf("let %s: the query of line %d does not yield one value", l.Var, rec.Line)
+	var complaint string
+	switch {
+	case out.err != nil:
+		complaint = out.err.Error()
+	case out.res.Failed:
+		complaint = out.res.Error
+	case len(out.res.Rows) != 1 || last < 0 || last > 0 && !l.Last || out.res.Rows[0][last] == nil:
+		complaint = "the query does not yield one value"
+	default:
+		r.vars[l.Var] = *out.res.Rows[0][last]
+		return nil
 	}
-	r.vars[l.Var] = *out.res.Rows[0][last]
-	return nil
-}
-
-// expand replaces ${VAR} in a record's SQL and in its expectation.
-func (r *runner) expand(run Run) Run {
-	run.SQL = r.subst(run.SQL)
-	switch e := run.Expect.(type) {
-	case Rows:
-		lines := make([]string, len(e.Lines))
-		for i, line := range e.Lines {
-			lines[i] = r.subst(line)
-		}
-		e.Lines = lines
-		run.Expect = e
-	case Failure:
-		e.Text = r.subst(e.Text)
-		if e.Pattern != nil {
-			e.Pattern = r.substPattern(e.Pattern)
-		}
-		run.Expect = e
-	}
-	return run
-}
-
-func (r *runner) subst(s string) string {
-	if !strings.Contains(s, "${") {
-		return s
-	}
-	for name, value := range r.vars {
-		s = strings.ReplaceAll(s, "${"+name+"}", value)
-	}
-	return s
-}
-
-// substPattern replaces the variables in a pattern by their values, which match literally.
-func (r *runner) substPattern(re *regexp.Regexp) *regexp.Regexp {
-	text := re.String()
-	for name, value := range r.vars {
-		text = strings.ReplaceAll(text, "${"+name+"}", regexp.QuoteMeta(value))
-	}
-	if text == re.String() {
-		return re
-	}
-	return regexp.MustCompile(text) // inserting quoted text keeps a pattern valid
-}
-
-// session returns the named session. A new session is opened on the given node or, if that number is 0, on the next
-// node in turn.
-func (r *runner) session(ctx context.Context, name string, node int) (*session, error) {
-	if s, ok := r.sessions[name]; ok {
-		return s, nil
-	}
-	if name != defaultSession && node == 0 {
-		// Open the default session first, so that the other sessions begin with the second node.
-		if _, err := r.session(ctx, defaultSession, 1); err != nil {
-			return nil, err
-		}
-		node = len(r.sessions) + 1
-	}
-	node = (max(node, 1)-1)%r.target.Nodes + 1
-	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
-	defer cancel()
-	opened, err := r.target.Open(ctx, node)
-	if err != nil {
-		return nil, fmt.Errorf("session %s on node %d: %w", name, node, err)
-	}
-	s := &session{Session: opened, node: node}
-	r.sessions[name] = s
-	return s, nil
-}
-
-func (r *runner) reconnect(ctx context.Context, c Reconnect) error {
-	if old, ok := r.sessions[c.Name]; ok {
-		if c.Node == 0 {
-			c.Node = old.node
-		}
-		closeSession(ctx, old)
-		delete(r.sessions, c.Name)
-	}
-	r.current = c.Name
-	_, err := r.session(ctx, c.Name, c.Node)
-	return err
-}
-
-// closeSession ends a session. It ignores errors, because a connection that is already broken is no fault of the
-// script.
-func closeSession(ctx context.Context, s *session) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_ = s.Close(ctx)
-}
-
-func (r *runner) notice(ctx context.Context, n Notice) error {
-	s, err := r.session(ctx, r.current, 0)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
-	defer cancel()
-	return s.AwaitNotice(ctx, r.substPattern(n.Pattern))
-}
-
-func (r *runner) await(ctx context.Context, name string) error {
-	s, ok := r.sessions[name]
-	if !ok || s.pending == nil {
-		return fmt.Errorf("session %s has no async record", name)
-	}
-	p := s.pending
-	s.pending = nil
-	return r.check(p.rec, p.run, <-p.done)
-}
-
-// cancel repeats the cancel request until the record ends, because the server ignores a request that arrives
-// before the statement has begun.
-func (r *runner) cancel(ctx context.Context, name string) error {
-	s, ok := r.sessions[name]
-	if !ok || s.pending == nil {
-		return fmt.Errorf("session %s has no async record", name)
-	}
-	again := time.NewTicker(retryPause)
-	defer again.Stop()
-	for {
-		if err := s.Cancel(ctx); err != nil {
-			return fmt.Errorf("cancel session %s: %w", name, err)
-		}
-		select {
-		case out := <-s.pending.done:
-			s.pending.done <- out // put the outcome back, so that a later await finds it
-			return nil
-		case <-again.C:
-		}
-	}
-}
-
-// closeAll ends the sessions, and any async records that were never awaited. It first resumes paused nodes, which
-// would otherwise never answer those records, or the next script.
-func (r *runner) closeAll(ctx context.Context) {
-	for node, paused := range r.paused {
-		if !paused {
-			continue
-		}
-		if err := r.target.Act(ctx, node, "resume"); err != nil {
-			r.problem(0, "", err.Error())
-		}
-	}
-	for name, s := range r.sessions {
-		if s.pending != nil {
-			r.problem(s.pending.rec.Line, s.pending.run.SQL, "async, but never awaited")
-			if err := r.cancel(ctx, name); err != nil {
-				r.problem(s.pending.rec.Line, "", err.Error())
-			}
-		}
-		closeSession(ctx, s)
-	}
+	return r.stop(Problem{Line: rec.Line, SQL: sql, Kind: Failed, Complaint: "let " + l.Var + ": " + complaint})
 }

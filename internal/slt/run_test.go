@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -28,10 +29,14 @@ func (s *fakeServer) open(_ context.Context, node int) (Session, error) {
 	return &fakeSession{s, node}, nil
 }
 
-func (s *fakeSession) Exec(_ context.Context, sql string, args []*string) (Result, error) {
+func (s *fakeSession) Exec(ctx context.Context, sql string, args []*string) (Result, error) {
 	if sql == "block" {
-		<-s.server.block
-		return Result{Failed: true, Error: "57014: canceled"}, nil
+		select {
+		case <-s.server.block:
+			return Result{Failed: true, Error: "57014: canceled"}, nil
+		case <-ctx.Done():
+			return Result{}, ctx.Err()
+		}
 	}
 	for _, a := range args {
 		sql += " " + *a
@@ -87,7 +92,8 @@ func run(t *testing.T, server *fakeServer, text string) (problems []Problem, rew
 	}
 	server.block = make(chan struct{})
 	target := Target{System: "walle", Protocol: Simple, Nodes: 3, Open: server.open}
-	return RunScript(t.Context(), target, script)
+	problems = RunScript(t.Context(), target, script).Problems
+	return problems, script.Rewrite(problems)
 }
 
 // TestRun fails where the runner passes over a wrong outcome, or complains of a right one.
@@ -141,6 +147,10 @@ func TestRun(t *testing.T) {
 		"hash":             {"hash-threshold 2\n\nquery I\nbig\n----\n3 values hashing to c0710d6b4f15dfa88f600b0e6b624077", ""},
 		"async":            {"async\nstatement error 57014\nblock\n\ncancel default\n\nawait default", ""},
 		"busy":             {"async\nstatement error 57014\nblock\n\nstatement ok\ntwo", "busy with the async record of line 2"},
+		"never awaited":    {"async\nstatement ok\nblock", "x.slt:2: async, but never awaited"},
+		"busy, reconnect":  {"async\nstatement ok\nblock\n\nreconnect default", "busy with the async record of line 2"},
+		"blank in dashes":  {"query I\nv 1\n---- \n1", ""},
+		"one wider row":    {"query IT\ntwo\n----\n2  b\n100  a", "      2    b\n    - 100  a\n    + 1    a"},
 		"nodes not ours":   {"node 1 kill", "not ours to kill"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -274,17 +284,45 @@ two
 	}
 }
 
-// TestSplitDSN fails where the hosts of a DSN are not all found, or lose what the DSN says of them.
-func TestSplitDSN(t *testing.T) {
-	got, err := SplitDSN("postgres://me:pw@h1:1,h2:2/walle?sslmode=prefer")
-	if err != nil {
-		t.Fatal(err)
+// TestKinds fails where a problem is given the wrong kind, or where Rewrite would remove what a person has written.
+func TestKinds(t *testing.T) {
+	answers := map[string][]Result{
+		"one":   {rowsOf("1")},
+		"fails": {{Failed: true, Error: "23505: entry exists"}},
+		"lost":  {{Failed: true, Error: connectionLost + ": EOF"}},
 	}
-	want := []string{
-		"host='h1' port=1 user='me' dbname='walle' password='pw'",
-		"host='h2' port=2 user='me' dbname='walle' password='pw'",
+	for text, want := range map[string]struct {
+		kind      Kind
+		rewritten bool
+	}{
+		"query I\none\n----\n2":                    {Outdated, true},
+		"statement count 2\none":                   {Outdated, true},
+		"statement error\nfails":                   {Outdated, true},
+		"statement ok\nfails":                      {Failed, true},
+		"statement error WA001\none":               {Failed, true},
+		"query I\none\n----\n1\n# a comment":       {Failed, false},
+		"query I\none\n----\n1\nconnection b":      {Failed, false},
+		"query I\none\n----\n${term}":              {Failed, false},
+		"loop i 0 1\nquery I\none\n----\n2\n\nend": {Failed, false},
+		"let a\nfails":                             {Failed, false},
+		"notice WA002":                             {Failed, false},
+		"statement ok\nlost":                       {Broken, false},
+		"await default":                            {Broken, false},
+	} {
+		problems, got := run(t, &fakeServer{answers: answers}, text)
+		if len(problems) != 1 || problems[0].Kind != want.kind || (got != text+"\n") != want.rewritten {
+			t.Errorf("%s\nhas the problems %#v and is rewritten as\n%s\nwant %+v", text, problems, got, want)
+		}
 	}
-	if fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("%q, want %q", got, want)
+}
+
+// TestDiffOfLongResults fails where one wrong row among thousands is not shown, or is lost among the equal ones.
+func TestDiffOfLongResults(t *testing.T) {
+	want := slices.Repeat([]string{"a"}, 3*diffMost)
+	got := slices.Clone(want)
+	got[5000] = "b"
+	text := diff(want, got)
+	if !strings.Contains(text, "(4997 more, equal)") || !strings.Contains(text, "+ b") || strings.Count(text, "\n") > 12 {
+		t.Errorf("the diff is\n%s", text)
 	}
 }

@@ -156,11 +156,22 @@ func (r Record) guarded(tags map[string]bool) bool {
 }
 
 // ActsOnNodes reports whether the script stops, starts or adds nodes, so that it cannot share its cluster.
-func (s *Script) ActsOnNodes() bool {
-	return slices.ContainsFunc(s.Records, func(r Record) bool {
-		_, ok := r.Step.(NodeAction)
-		return ok
-	})
+func (s *Script) ActsOnNodes() bool { return count[NodeAction](s.Records) > 0 }
+
+// Checks returns the number of the script's statements, queries and notices.
+func (s *Script) Checks() int { return count[Run](s.Records) + count[Notice](s.Records) }
+
+// count returns the number of records whose step is an S, including those in loops.
+func count[S Step](recs []Record) (n int) {
+	for _, rec := range recs {
+		switch step := rec.Step.(type) {
+		case S:
+			n++
+		case Loop:
+			n += count[S](step.Body)
+		}
+	}
+	return n
 }
 
 // SetsPassword reports whether the script may give a role a password. That locks the sessions of other scripts out,

@@ -1,6 +1,7 @@
 package slt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,8 +11,6 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/walle-log/walle/internal/pghost"
 )
 
 // A Session is one connection to one node. Its methods are called by one goroutine at a time, except that Cancel may
@@ -60,13 +59,25 @@ func Open(ctx context.Context, dsn string, protocol Protocol) (Session, error) {
 	if err != nil {
 		return nil, err
 	}
+	return OpenWith(protocol, func(onNotice pgconn.NoticeHandler) (*pgconn.PgConn, error) {
+		cfg.OnNotice = onNotice
+		return pgconn.ConnectConfig(ctx, cfg)
+	})
+}
+
+// OpenWith returns a session on the connection that connect opens. That connection must pass its notices to onNotice.
+func OpenWith(protocol Protocol, connect func(onNotice pgconn.NoticeHandler) (*pgconn.PgConn, error)) (Session, error) {
 	s := &pgSession{protocol: protocol}
-	cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { s.notice((*pgconn.PgError)(n)) }
-	if s.conn, err = pgconn.ConnectConfig(ctx, cfg); err != nil {
+	conn, err := connect(func(_ *pgconn.PgConn, n *pgconn.Notice) { s.notice((*pgconn.PgError)(n)) })
+	if err != nil {
 		return nil, err
 	}
+	s.conn = conn
 	return s, nil
 }
+
+// connectionLost begins the text of the error if a connection breaks.
+const connectionLost = "08006: connection lost"
 
 func (s *pgSession) Exec(ctx context.Context, sql string, args []*string) (Result, error) {
 	last, err := s.send(ctx, sql, args)
@@ -74,12 +85,12 @@ func (s *pgSession) Exec(ctx context.Context, sql string, args []*string) (Resul
 		return Result{Columns: last.columns, Rows: last.rows, Affected: last.tag.RowsAffected()}, nil
 	}
 	if ctx.Err() != nil {
-		return Result{}, fmt.Errorf("no answer: %w", ctx.Err())
+		return Result{}, fmt.Errorf("no answer: %w", context.Cause(ctx))
 	}
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return Result{Failed: true, Error: errorText(pgErr)}, nil
 	}
-	return Result{Failed: true, Error: "08006: connection lost: " + err.Error()}, nil
+	return Result{Failed: true, Error: connectionLost + ": " + err.Error()}, nil
 }
 
 type answer struct {
@@ -153,7 +164,7 @@ func (s *pgSession) AwaitNotice(ctx context.Context, match *regexp.Regexp) error
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return fmt.Errorf("no notice like %v: %w; had %q", match, err, s.notices)
+		return fmt.Errorf("no notice like %s: %w; had %q", patternText(match), cmp.Or(context.Cause(ctx), err), s.notices)
 	}
 }
 
@@ -173,7 +184,16 @@ func (s *pgSession) take(match *regexp.Regexp, interrupt context.CancelFunc) boo
 }
 
 func (s *pgSession) Cancel(ctx context.Context) error { return s.conn.CancelRequest(ctx) }
-func (s *pgSession) Close(ctx context.Context) error  { return s.conn.Close(ctx) }
+
+// Close also waits for pgconn, which cancels the statement in the background if Exec has given up on it.
+func (s *pgSession) Close(ctx context.Context) error {
+	err := s.conn.Close(ctx)
+	select {
+	case <-s.conn.CleanupDone():
+	case <-ctx.Done():
+	}
+	return err
+}
 
 // errorText is the form in which scripts see errors and notices.
 func errorText(e *pgconn.PgError) string {
@@ -193,29 +213,4 @@ func errorText(e *pgconn.PgError) string {
 		fmt.Fprintf(&b, "\nFACTS: %s", e.DataTypeName)
 	}
 	return b.String()
-}
-
-// SplitDSN returns a DSN for each host that dsn names: the nodes, in order.
-func SplitDSN(dsn string) ([]string, error) {
-	cfg, err := pgconn.ParseConfig(dsn)
-	if err != nil {
-		return nil, fmt.Errorf("dsn %q: %w", dsn, err)
-	}
-	var dsns []string
-	for _, h := range pghost.List(cfg) {
-		settings := fmt.Sprintf("host=%s port=%d user=%s dbname=%s", quote(h[0].Host), h[0].Port, quote(cfg.User), quote(cfg.Database))
-		if cfg.Password != "" {
-			settings += " password=" + quote(cfg.Password)
-		}
-		if cfg.TLSConfig == nil {
-			settings += " sslmode=disable"
-		}
-		dsns = append(dsns, settings)
-	}
-	return dsns, nil
-}
-
-// quote writes v as a value of a keyword DSN.
-func quote(v string) string {
-	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(v) + "'"
 }

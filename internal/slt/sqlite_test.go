@@ -21,7 +21,7 @@ func TestSQLiteFormat(t *testing.T) {
 			t.Fatal(err)
 		}
 		server := &fakeServer{answers: map[string][]Result{"q": {rowsOf("2.9,0.5,a  é", "t,null,")}}}
-		got, _ := RunScript(t.Context(), Target{System: "walle", Protocol: Simple, Nodes: 1, Open: server.open}, script)
+		got := RunScript(t.Context(), Target{System: "walle", Protocol: Simple, Nodes: 1, Open: server.open}, script).Problems
 		if len(got) != problems {
 			t.Errorf("%s\nhas the problems %v, want %d", text, got, problems)
 		}

@@ -2,39 +2,46 @@ package slt
 
 import (
 	"context"
-	"fmt"
 	"strings"
 )
 
 // stream gives the current session a fresh stream that it may append to. In PostgreSQL it creates a table with the
 // same columns instead, so that both systems give the same answers.
-func (r *runner) stream(ctx context.Context, s Stream) error {
-	if r.target.System == "postgresql" {
-		return r.all(ctx, oracleFunction, "DROP TABLE IF EXISTS "+s.Name, replaceName(oracleTable, s.Name), replaceName(oracleTrigger, s.Name))
-	}
-	create := "CREATE STREAM " + s.Name
-	if s.Options != "" {
-		create += " WITH (" + s.Options + ")"
-	}
-	return r.all(ctx, "DROP STREAM IF EXISTS "+s.Name, create, "CLAIM STREAM "+s.Name)
-}
-
-// all runs statements that must succeed.
-func (r *runner) all(ctx context.Context, statements ...string) error {
-	s, err := r.session(ctx, r.current, 0)
+func (r *runner) stream(ctx context.Context, line int, step Stream) error {
+	s, err := r.idleSession(ctx)
 	if err != nil {
 		return err
 	}
-	for _, sql := range statements {
-		out := ask(ctx, s, r.expand(Run{SQL: sql, Expect: OK{}}))
-		if out.err != nil {
-			return fmt.Errorf("%s: %w", sql, out.err)
+	name := r.subst(step.Name)
+	if r.target.System == "postgresql" {
+		return s.all(ctx, oracleFunction, "DROP TABLE IF EXISTS "+name, replaceName(oracleTable, name), replaceName(oracleTrigger, name))
+	}
+	create, claim := "CREATE STREAM "+name, "CLAIM STREAM "+name
+	if step.Options != "" {
+		create += " WITH (" + r.subst(step.Options) + ")"
+	}
+	if !r.target.Borrowed {
+		return s.all(ctx, "DROP STREAM IF EXISTS "+name, create, claim)
+	}
+	if err := r.own.create(ctx, s, line, name, create); err != nil {
+		return err
+	}
+	return s.all(ctx, claim)
+}
+
+// dropOwn drops the streams that the script has created on a borrowed target, so that the script can run there again.
+// It uses a new session, because those of the script may be broken, or in a transaction.
+func (r *runner) dropOwn(ctx context.Context) {
+	for _, id := range r.own.ids() {
+		s, err := r.open(ctx, 1)
+		if err == nil {
+			err = dropStream(ctx, s, id)
+			closeSession(ctx, s)
 		}
-		if out.res.Failed {
-			return fmt.Errorf("%s: %s", sql, out.res.Error)
+		if err != nil {
+			r.add(Problem{Line: r.own[id], Kind: Broken, Complaint: "the stream is left behind: " + err.Error()})
 		}
 	}
-	return nil
 }
 
 func replaceName(sql, name string) string { return strings.ReplaceAll(sql, "STREAM", name) }

@@ -1,7 +1,6 @@
 package query
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -72,19 +71,11 @@ func ReadScript(name string, file io.Reader) (statements []Statement, err error)
 }
 
 func readText(file io.Reader) (string, error) {
-	var saved bytes.Buffer
-	data, err := io.ReadAll(io.LimitReader(usertext.NewReader(io.TeeReader(file, &saved)), scriptMax+1))
-	switch replacement := []byte(usertext.Replacement); {
-	case err != nil:
-	case len(data) > scriptMax:
+	text, err := usertext.ReadAll(file, scriptMax)
+	if errors.Is(err, usertext.ErrTooLong) {
 		err = errors.New("the file has more than 64 MiB; use walle load for data, or psql: walle sql -- -f FILE")
-	case bytes.Contains(data, replacement) && !bytes.Contains(saved.Bytes(), replacement):
-		err = errors.New("the file is UTF-16, and has half a character or U+FFFD; if it is not damaged, save it as UTF-8")
-	case bytes.IndexByte(data, 0) >= 0:
-		err = errors.New("the file is not text in UTF-8, or in UTF-16 with a byte order mark; unpack it, or save it as UTF-8")
 	}
-	const endOfFileInDOS = "\x1a"
-	return strings.TrimSuffix(string(data), endOfFileInDOS), err
+	return text, err
 }
 
 // checkToken refuses what the server would misread. To SQL, every character beyond ASCII is a letter, so a no-break

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/walle-log/walle/cmd/walle/scripts"
 	"github.com/walle-log/walle/cmd/walle/verify"
 )
 
@@ -23,6 +24,9 @@ func TestUsageErrors(t *testing.T) {
 		want := exitRefused
 		if cmd.Name() == "verify" { // 1 means damage there
 			want = verify.ExitUnverified
+		}
+		if cmd.Name() == "test" { // and a failed test there
+			want = scripts.ExitNotRun
 		}
 		mistakes := [][]string{{"--no-such-flag"}, {"-dsn=" + url}, {"--help=" + url}}
 		if cmd.Flag("dsn") != nil && cmd.Name() != "sql" {
@@ -42,7 +46,7 @@ func TestUsageErrors(t *testing.T) {
 func TestClientFlags(t *testing.T) {
 	for _, path := range []string{
 		"sql", "load", "backup", "restore", "verify", "bench", "node list", "node drop",
-		"stream list", "stream drop", "append", "tail", "leader", "consumer list", "work", "outbox",
+		"stream list", "stream drop", "append", "tail", "leader", "consumer list", "work", "outbox", "test",
 	} {
 		cmd, _, err := rootCommand().Find(strings.Fields(path))
 		if err != nil || cmd.Flag("dsn") == nil || cmd.Flag("certs") == nil {

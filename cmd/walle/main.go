@@ -28,6 +28,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/publish"
 	"github.com/walle-log/walle/cmd/walle/recovery"
 	"github.com/walle-log/walle/cmd/walle/schema"
+	"github.com/walle-log/walle/cmd/walle/scripts"
 	"github.com/walle-log/walle/cmd/walle/status"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/tail"
@@ -119,6 +120,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 		withSubcommands(consumers.Command()),
 		work.Command(),
 		schema.Command(),
+		scripts.Command(),
 	)
 	addGroup(root, "Elect a leader:", lead.Command(), writers.Command(), postgres.Command())
 	addGroup(root, "Watch a cluster:",

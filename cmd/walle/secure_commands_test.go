@@ -66,6 +66,7 @@ var commandUses = append([]commandUse{
 	{line: "append --json @s 74", setup: after(mayAppend), says: "4"},
 	{line: "load @s @d/rows.csv", setup: after(mayAppend), says: "2 rows"},
 	{line: "load --create @s_new @d/rows.csv", setup: after(mayCreate), says: "2 rows"},
+	{line: "test @d/claim.slt", setup: after(mayCreate), says: "1 passed"},
 	{line: "bench --count 5 one tail", setup: after(mayCreate), says: "tail"},
 
 	{line: "stream list", setup: after(mayRead), says: "@s"},
@@ -184,6 +185,7 @@ func newSecureSite(t *testing.T, proof string) *secureSite {
 	if err := os.WriteFile(filepath.Join(s.dir, "rows.csv"), []byte("n\n74\n75\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	saveScript(t, s.dir, "claim.slt", "stream tested\n\nstatement count 1\nINSERT INTO tested (data) VALUES ('x')\n")
 	return s
 }
 

@@ -69,6 +69,7 @@ var questions = []struct{ words, page string }{
 	{"docker compose", "operations/compose"},
 	{"disk full", "operations/disk-full"},
 	{"cannot connect", "troubleshooting"},
+	{"sqllogictest", "guide/test"},
 	{"SQS", "concepts"},
 	{"changelog", "changelog"},
 	{"Python", "packages/python"},

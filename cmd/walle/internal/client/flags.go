@@ -1,12 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -33,6 +35,18 @@ func (f *Flags) Register(set *pflag.FlagSet) {
 		"`address` of the cluster: host:port, a URL or keyword=value pairs; several hosts are tried in turn")
 	set.StringVar(&f.Certs, "certs", "",
 		"`directory` with ca.crt and the certificate of the role, as written by walle cert")
+}
+
+// CheckNamesCluster returns an error if --dsn would leave the choice of the cluster to the environment, or to a default.
+func (f Flags) CheckNamesCluster() error {
+	p, err := parseDSN(f.DSN)
+	if err != nil {
+		return fmt.Errorf("--dsn: %w", err)
+	}
+	if slices.Contains(strings.Split(cmp.Or(p["host"], p["hostaddr"]), ","), "") && p["service"] == "" {
+		return errors.New("--dsn must name a host or a service: this command does not take the cluster from the environment")
+	}
+	return nil
 }
 
 // Config returns the configuration of a session. Settings that the flags omit come from libpq's environment variables.

@@ -6,18 +6,17 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
 // There is no rolling upgrade from release 0.10 or earlier. An operator who tries one has to be stopped at the first
-// node, while the old program can still open its directory. So a node's first start with this program asks the peers
-// for their release. Later starts do not, or an old node that was started by mistake would keep the others down. The
-// network refuses such a node.
-
-// metaPeersChecked names an empty record. It exists once a start has checked the peers and found none that is too old.
-const metaPeersChecked = "peers-checked"
+// node, while the old program can still open its directory. So a node asks the peers for their release as long as its
+// directory has a format below state.VersionOldest. A start that passes this check raises the format (see
+// addressBook.open). Later starts do not ask, or an old node that was started by mistake would keep the others down.
+// The network refuses such a node.
 
 // checkBeforeConversion does the check of checkFirstStart early, if openStore is about to convert the data directory.
 func (s *server) checkBeforeConversion(ctx context.Context) error {
@@ -32,15 +31,13 @@ func (s *server) checkBeforeConversion(ctx context.Context) error {
 	return s.checkPeerReleases(ctx, st)
 }
 
-// checkFirstStart returns an error if this program starts in its directory for the first time, and a peer is too old.
+// checkFirstStart returns an error if the directory is still usable by a release that is too old, and a peer runs such a
+// release.
 func (s *server) checkFirstStart(ctx context.Context) error {
-	if _, checked, err := s.store.Meta(metaPeersChecked); checked || err != nil {
-		return err
+	if s.store.Format() >= int(state.VersionOldest) {
+		return nil
 	}
-	if err := s.checkPeerReleases(ctx, s.store); err != nil {
-		return err
-	}
-	return s.store.SetMeta(metaPeersChecked, nil)
+	return s.checkPeerReleases(ctx, s.store)
 }
 
 func (s *server) checkPeerReleases(ctx context.Context, st *store.Store) error {

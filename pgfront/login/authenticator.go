@@ -67,6 +67,7 @@ type Authenticator struct {
 	throttle  *throttle
 	throttled atomic.Int64 // pending logins that the throttle holds up
 	insecure  insecureClients
+	empty     emptyPasswords
 
 	mu       sync.Mutex // guards what follows
 	stopping bool

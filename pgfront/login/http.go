@@ -89,7 +89,9 @@ func (a *Authenticator) comparePassword(ctx context.Context, from net.Addr, role
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if !password.Matches(a.verifierOrMock(a.cfg.Catalog.Roles(), role), secret) {
+	roles := a.cfg.Catalog.Roles()
+	matches := password.Matches(a.verifierOrMock(roles, role), secret)
+	if r, exists := roles.ByName(role); !matches || !exists || a.empty.has(r.Verifier) {
 		a.throttle.failed(of, time.Now())
 		return errWrongPassword(role)
 	}

@@ -52,6 +52,9 @@ func (p *Pending) askPassword(role string, roles *rights.State, binding scram.Ch
 		return err
 	}
 	err = p.converse(role, server.NewConversationWithChannelBinding(binding), binding.IsSupported())
+	if err == nil && p.auth.empty.has(p.verifier) {
+		err = errWrongPassword(role)
+	}
 	switch {
 	case err == nil:
 		p.auth.throttle.succeeded(of)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/longtest"
 )
@@ -53,6 +55,25 @@ func TestPassword(t *testing.T) {
 		case test.code != "" && (told == nil || told.Code != test.code || told.Message != test.message || told.Detail != ""):
 			t.Errorf("%s with %q: %v, want %s", test.role, test.secret, err, test.message)
 		}
+	}
+}
+
+// A stored verifier of the empty password, as release 0.11 accepted it, must admit no client on either port.
+func TestStoredEmptyPassword(t *testing.T) {
+	s, ca := serveTLS(t)
+	s.catalog.AddRole(t, "anna", "", rights.RoleOptions{Set: rights.Login})
+	s.catalog.SetPassword(t, "anna", "")
+	_, err := pgx.Connect(t.Context(), s.passwordDSN(ca, "anna", ""))
+	if told, ok := errors.AsType[*pgconn.PgError](err); !ok || told.Code != "28P01" {
+		t.Errorf("SQL: %v, want 28P01", err)
+	}
+	from := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}
+	if _, err := s.auth.CheckBasic(t.Context(), from, true, "anna", ""); !login.IsWrongPassword(err) {
+		t.Errorf("HTTP: %v, want 28P01", err)
+	}
+	s.catalog.SetPassword(t, "anna", "secret")
+	if _, err := s.auth.CheckBasic(t.Context(), from, true, "anna", "secret"); err != nil {
+		t.Errorf("with a new password: %v", err)
 	}
 }
 

@@ -153,24 +153,32 @@ func (b *bucket) put(ctx context.Context, name string, data []byte, c condition)
 
 // isReceipt reports whether the answer to an upload surely comes from the store. The SDK takes any status 200 for a
 // success, even a proxy's maintenance page, and web servers give such a page an ETag too. S3 answers without a body,
-// and its ETag is the MD5 of the upload. An object that is encrypted with a KMS key has another ETag, but then a header
-// of the answer names that encryption.
+// and its ETag is usually the MD5 of the upload. Some kinds of encryption and of buckets have other ETags. Then the
+// answer must be known to be empty, and have a header that only S3 sends.
 func isReceipt(out *s3.PutObjectOutput, sum [md5.Size]byte) bool {
-	hasSum := strings.EqualFold(strings.Trim(aws.ToString(out.ETag), `"`), hex.EncodeToString(sum[:]))
-	return (hasSum || strings.HasPrefix(string(out.ServerSideEncryption), "aws:kms")) && !hasBody(out.ResultMetadata)
+	length := responseOf(out.ResultMetadata).ContentLength // -1 if it is not known
+	if strings.EqualFold(strings.Trim(aws.ToString(out.ETag), `"`), hex.EncodeToString(sum[:])) {
+		return length <= 0
+	}
+	requestID, _ := awsmiddleware.GetRequestIDMetadata(out.ResultMetadata)
+	return length == 0 && (requestID != "" || out.ServerSideEncryption != "")
 }
 
-func hasBody(answer middleware.Metadata) bool {
-	response, ok := awsmiddleware.GetRawResponse(answer).(*smithyhttp.Response)
-	return ok && response.ContentLength > 0
+// responseOf returns the HTTP response of a call that has succeeded.
+func responseOf(answer middleware.Metadata) *smithyhttp.Response {
+	return awsmiddleware.GetRawResponse(answer).(*smithyhttp.Response)
 }
 
 // readBack reads a file back to check an upload, when the answer to the upload may not have come from the store: see
 // isReceipt.
 func (b *bucket) readBack(ctx context.Context, name string, data []byte) error {
 	var d download
-	if err := b.fetch(ctx, name, &d); err != nil || !bytes.Equal(d.data.Bytes(), data) {
-		return errors.New("the answer is not a receipt of S3, and the file cannot be read back")
+	err := b.orMissing(ctx, name, b.fetch(ctx, name, &d))
+	switch isMissing := errors.Is(err, fs.ErrNotExist) || answerOf(err).status == http.StatusNotFound; {
+	case err != nil && !isMissing:
+		return fmt.Errorf("the answer is not a receipt of S3, and the file cannot be read back: %w", err)
+	case isMissing || !bytes.Equal(d.data.Bytes(), data):
+		return errors.New("the answer is not a receipt of S3, and the store lacks the upload")
 	}
 	return nil
 }
@@ -179,13 +187,21 @@ func (b *bucket) Remove(ctx context.Context, name string) error {
 	return b.change(ctx, name, func() error { return b.remove(ctx, name) })
 }
 
-// remove makes one attempt to delete a file.
+// remove makes one attempt to delete a file. S3 confirms that with status 204. Another status of success may be that of
+// a proxy's web page, so remove then checks that the file is gone.
 func (b *bucket) remove(ctx context.Context, name string) error {
-	_, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + name)})
+	key := b.prefix + name
+	out, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: &key})
 	if answerOf(err).code == "NoSuchKey" {
 		return nil
 	}
-	return err
+	if err != nil || responseOf(out.ResultMetadata).StatusCode == http.StatusNoContent {
+		return err
+	}
+	if first, err := b.firstKey(ctx, key); err != nil || first != key {
+		return err
+	}
+	return errors.New("the answer is not a receipt of S3, and the file is still there")
 }
 
 // change is like retry, but for an operation that writes. An outage can outlast the lease, so each attempt checks the

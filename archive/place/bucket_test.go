@@ -363,25 +363,71 @@ func TestWebPageIsNoReceipt(t *testing.T) {
 	}
 }
 
-// Reading each upload back would double the traffic, also of a bucket whose keys are in KMS.
+// If a proxy answers a DELETE with a web page, the file must still be removed.
+func TestWebPageIsNoReceiptOfRemoval(t *testing.T) {
+	simulate(t, "", func(t *testing.T, s *store) {
+		p := s.place(t)
+		must(t, errors.Join(p.Put(t.Context(), "file", nil), p.Put(t.Context(), "file2", nil)))
+		var swallowed atomic.Bool
+		s.follow(func(w http.ResponseWriter, r *http.Request) bool {
+			if r.Method != "DELETE" {
+				return false
+			}
+			if swallowed.Swap(true) { // some stores confirm with status 200
+				s.s3.ServeHTTP(httptest.NewRecorder(), r)
+			} else {
+				io.WriteString(w, "<html>")
+			}
+			return true
+		})
+		must(t, p.Remove(t.Context(), "file"))
+		if _, err := p.Get(t.Context(), "file"); !errors.Is(err, fs.ErrNotExist) {
+			t.Fatalf("the file is not gone: %v", err)
+		}
+	})
+}
+
+// Reading each upload back would double the traffic, also of a bucket whose ETags are no MD5 sums.
 func TestReceiptIsNotReadBack(t *testing.T) {
-	for _, encrypted := range []bool{false, true} {
-		simulate(t, fmt.Sprint(encrypted), func(t *testing.T, s *store) {
+	for _, header := range []string{"", "X-Amz-Server-Side-Encryption=aws:kms", "X-Amz-Server-Side-Encryption=AES256", "X-Amz-Request-Id=1"} {
+		simulate(t, header, func(t *testing.T, s *store) {
 			p := s.place(t)
 			s.follow(func(w http.ResponseWriter, r *http.Request) bool {
 				if r.Method != "PUT" {
 					t.Errorf("%s follows the upload", r.Method)
+					return false
 				}
-				if encrypted {
+				name, value, hasOtherETag := strings.Cut(header, "=")
+				if hasOtherETag {
 					io.Copy(io.Discard, r.Body)
 					w.Header().Set("ETag", `"0123456789abcdef0123456789abcdef"`)
-					w.Header().Set("X-Amz-Server-Side-Encryption", "aws:kms")
+					w.Header().Set(name, value)
 				}
-				return encrypted
+				return hasOtherETag
 			})
 			must(t, p.Put(t.Context(), "file", []byte("new")))
 		})
 	}
+}
+
+// If the keys may not read an upload back, the error must say so, and the upload must not be repeated.
+func TestReadBackIsRefused(t *testing.T) {
+	simulate(t, "", func(t *testing.T, s *store) {
+		p := s.place(t)
+		var uploads atomic.Int32
+		s.follow(func(w http.ResponseWriter, r *http.Request) bool {
+			if r.Method == "PUT" {
+				uploads.Add(1)
+				s.s3.ServeHTTP(httptest.NewRecorder(), r)
+				return true
+			}
+			return !r.URL.Query().Has("prefix") && refuse(w, r, 403, "AccessDenied", "Access Denied.")
+		})
+		wantError(t, p.Put(t.Context(), "file", []byte("new")), "AccessDenied")
+		if uploads.Load() != 1 {
+			t.Errorf("%d uploads", uploads.Load())
+		}
+	})
 }
 
 // A host that begins with the bucket's name may be that of the bucket, or that of the store.

@@ -81,6 +81,11 @@ func regionFor(host, configured string) string {
 	return cmp.Or(os.Getenv("AWS_REGION"), named, configured, defaultRegion)
 }
 
+// renewalLead is how long before their expiry temporary keys are renewed. By default, the SDK renews the keys of a
+// credential_process only after they have expired. It pauses for 60 seconds or more after a failed renewal, so a lead of
+// one minute would allow no second attempt.
+const renewalLead = 5 * time.Minute
+
 // loadConfig reads the environment variables and the AWS profile. If the parameter region is not empty, it overrides
 // the region that they name.
 func loadConfig(ctx context.Context, flag, region string) (aws.Config, error) {
@@ -90,6 +95,7 @@ func loadConfig(ctx context.Context, flag, region string) (aws.Config, error) {
 	})
 	options := []func(*config.LoadOptions) error{
 		config.WithRegion(region), config.WithHTTPClient(client), config.WithLogger(logging.Nop{}),
+		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewalLead }),
 	}
 	c, err := config.LoadDefaultConfig(ctx, options...)
 	if _, missing := errors.AsType[config.SharedConfigProfileNotExistError](err); missing && needsNoProfile(flag) {

@@ -202,6 +202,8 @@ func TestCredentials(t *testing.T) {
 	const profile = "[own]\naws_access_key_id = profile\naws_secret_access_key = s\n"
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", writeFile(t, profile))
 	const web = "AWS_ROLE_ARN=arn:aws:iam::1:role/backup AWS_WEB_IDENTITY_TOKEN_FILE="
+	process := writeFile(t, fmt.Sprintf(`echo '{"Version": 1, "AccessKeyId": "process'$$'", "SecretAccessKey": "s", "Expiration": %q}'`,
+		time.Now().Add(4*time.Minute).UTC().Format(time.RFC3339)))
 	s := newStore(t)
 	server := httptest.NewServer(s)
 	defer server.Close()
@@ -211,6 +213,7 @@ func TestCredentials(t *testing.T) {
 	}{
 		{"variable", "AWS_ACCESS_KEY=variable AWS_SECRET_KEY=s AWS_PROFILE=own", false},
 		{"profile", "AWS_PROFILE=own", false},
+		{"process", "AWS_CONFIG_FILE=" + writeFile(t, "[default]\ncredential_process = sh "+process), true},
 		{"web", web + writeFile(t, "valid"), true},
 		{"container", "AWS_CONTAINER_CREDENTIALS_FULL_URI=" + mock + "/container", true},
 		{"instance", "AWS_EC2_METADATA_DISABLED=false", true},

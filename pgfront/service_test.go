@@ -67,3 +67,16 @@ func TestStandbysOfPartition(t *testing.T) {
 		eventually(t, ofPackage, "{}", standbys)
 	})
 }
+
+// A node that cannot reach the members of a service's stream must not say that the stream has no leader.
+func TestServicesNeedMajority(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serveVersion(t, 3, state.Version14)
+		leader, watcher := s.connect(2), s.connect(0)
+		exec(t, leader, "CREATE STREAM s WITH (service = 'seats', members = '{n3}')", "SET walle_client.service = 'seats'", "CLAIM STREAM s")
+		eventually(t, watcher, "1", "SELECT led::text FROM walle.services")
+		heal := s.isolate(2)
+		wantRetriable(t, watcher, "TABLE walle.services")
+		heal()
+	})
+}

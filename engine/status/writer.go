@@ -49,6 +49,19 @@ func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID,
 	return in.WriterOf(ctx, id, config, in.FirstMajority(ctx, id, config))
 }
 
+// ConfirmedWriter is like CurrentWriter, but fails if no majority answers.
+func (in *Inspector) ConfirmedWriter(ctx context.Context, id replication.StreamID, config replication.Configuration) (Writer, bool, error) {
+	replicas := in.FirstMajority(ctx, id, config)
+	answers := func(n replication.NodeID) bool {
+		return slices.ContainsFunc(replicas, func(r Replica) bool { return r.Node == n })
+	}
+	if !in.cfg.Newest(id, config).Majority(answers) {
+		return Writer{}, false, in.cfg.Failure("read", id, ErrNoQuorum)
+	}
+	writer, led := in.WriterOf(ctx, id, config, replicas)
+	return writer, led, nil
+}
+
 // Lessees returns the nodes whose reads may rely on a lease of the stream. It also returns how long they may still do
 // so once the lease cannot be renewed.
 //

@@ -52,6 +52,15 @@ func (s *Session) MayClaim(d *state.Desc) error {
 	return mayConsume(s.known(), a, d)
 }
 
+// MayReceive returns an error unless the session may get the entries of a consumer from this node.
+func (s *Session) MayReceive(d *state.Desc) error {
+	a, err := s.Actor()
+	if err != nil {
+		return err
+	}
+	return cmp.Or(mayConsume(s.known(), a, d), s.node.mayGiveRows(a, rights.Select))
+}
+
 // mayConsume returns an error unless the actor has USAGE on a consumer, and may read the consumer's stream.
 func mayConsume(now *state.Snapshot, a *rights.Actor, d *state.Desc) error {
 	if !a.MaySchema(rights.Usage) {

@@ -85,8 +85,6 @@ type systemSession struct{ *Session }
 
 func (s systemSession) Actor() (*rights.Actor, error) { return s.access.Actor() }
 func (s systemSession) Sees(d *state.Desc) bool       { return s.access.Sees(d) }
-func (s systemSession) MaySelect(d *state.Desc) bool  { return s.access.MayUse(d, rights.Select) == nil }
-func (s systemSession) MayConsume(d *state.Desc) bool { return s.access.MayClaim(d) == nil }
 func (s systemSession) Settings() []settings.Shown    { return s.settings.All() }
 func (s systemSession) RelayedTo(cluster string) int  { return s.node.relays.Count(cluster) }
 
@@ -111,3 +109,19 @@ func (s systemSession) KnownCatalog(ctx context.Context, names ...state.Ref) (*s
 }
 
 func (s systemSession) Consistency() engine.Consistency { return s.reads.Consistency() }
+
+func (s systemSession) MaySelect(d *state.Desc) (bool, error) {
+	return isPermitted(s.access.MayUse(d, rights.Select))
+}
+
+func (s systemSession) MayConsume(d *state.Desc) (bool, error) {
+	return isPermitted(s.access.MayReceive(d))
+}
+
+// isPermitted turns the result of a privilege check into a bool. It keeps the error if the check could not decide.
+func isPermitted(err error) (bool, error) {
+	if pgerror.HasCode(err, pgerrcode.InsufficientPrivilege) {
+		return false, nil
+	}
+	return err == nil, err
+}

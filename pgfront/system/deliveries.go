@@ -90,7 +90,11 @@ func (r *deliveryRows) load(ctx context.Context, d state.Desc) error {
 	if err != nil {
 		return err
 	}
-	r.name, r.attempts, r.errors = d.Name, d.Consumer.Workers.MaxAttempts, r.session.MayConsume(&d)
+	showsErrors, err := r.session.MayConsume(&d)
+	if err != nil {
+		return err
+	}
+	r.name, r.attempts, r.errors = d.Name, d.Consumer.Workers.MaxAttempts, showsErrors
 	var items []*queue.Item
 	var bytes int64
 	for it := range q.Items(queue.Ready, queue.InFlight, queue.Delayed, queue.Parked) {

@@ -29,10 +29,10 @@ type Session interface {
 	ShowsKey(*state.Desc) bool
 	// AsksForLine reports whether the client reads the column "standbys" only to learn whether any claim is waiting.
 	AsksForLine() bool
-	// MayConsume reports whether the session may receive the entries of a consumer.
-	MayConsume(*state.Desc) bool
-	// MaySelect reports whether the session may read the entries of a stream.
-	MaySelect(*state.Desc) bool
+	// MayConsume reports whether the session may receive the entries of a consumer. It fails if this node cannot tell.
+	MayConsume(*state.Desc) (bool, error)
+	// MaySelect is like MayConsume, for the entries of a stream.
+	MaySelect(*state.Desc) (bool, error)
 	// FreshCatalog returns the catalog with all changes up to now, or an error.
 	FreshCatalog(context.Context) (*state.Snapshot, error)
 	// ConfirmedCatalog acts like FreshCatalog, or like KnownCatalog if the session's read consistency accepts lag. If

@@ -16,7 +16,8 @@ import (
 var servicesDesc = relation.SystemDesc("services", firstOID+12,
 	text("service"), bigint("streams"), bigint("led"), column("writers", datum.TextArrayOID))
 
-// listServices summarizes each service that the session sees: its streams and their writers.
+// listServices summarizes each service that the session sees: its streams and their writers. If a stream has no
+// majority, the query fails, because the stream would seem to have no writer.
 func (w *schema) listServices(ctx context.Context) ([][]query.Value, error) {
 	snapshot, err := w.session.ConfirmedCatalog(ctx)
 	if err != nil {
@@ -28,14 +29,17 @@ func (w *schema) listServices(ctx context.Context) ([][]query.Value, error) {
 			streams = append(streams, d)
 		}
 	}
-	writers, led := make([]status.Writer, len(streams)), make([]bool, len(streams))
+	writers, led, errs := make([]status.Writer, len(streams)), make([]bool, len(streams)), make([]error, len(streams))
 	if err := cluster.InParallel(ctx, len(streams), func(i int) {
-		writers[i], led[i] = w.cluster.Engine.Status.CurrentWriter(ctx, streams[i].ID, streams[i].Config)
+		writers[i], led[i], errs[i] = w.cluster.Engine.Status.ConfirmedWriter(ctx, streams[i].ID, streams[i].Config)
 	}); err != nil {
 		return nil, err
 	}
 	counts, names := make(map[string]int), make(map[string][]string)
 	for i, d := range streams {
+		if errs[i] != nil && !w.dropped(d) {
+			return nil, d.Ref().Named(errs[i])
+		}
 		counts[d.Service]++
 		if led[i] {
 			names[d.Service] = append(names[d.Service], writers[i].Name)

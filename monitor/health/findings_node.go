@@ -144,7 +144,7 @@ func (d *diagnosis) nodeCopies(n *nodeState) {
 			f.NextStep = toUnstallRepair
 		}
 		d.add(f.about(g))
-	case !n.report.CaughtUp && !n.older:
+	case !n.report.CaughtUp:
 		f.Problem, f.Reason = NodeStarting, fmt.Sprintf("Node %v has started, and has not read the catalog yet.", n)
 		f.NextStep = "Wait a moment. It needs a majority of the nodes for that."
 		d.add(f)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 )
@@ -75,7 +76,7 @@ func (d *diagnosis) quotas() {
 // passwords protect nothing while some node admits walle without authentication.
 func (d *diagnosis) unprotectedWalle() {
 	roles := d.snapshot.Rights()
-	if roles.Walle().HasHadPassword() || !roles.HasHadPasswords() {
+	if walle := roles.Walle(); walle.HasHadPassword() || !walle.Has(rights.Login) || !roles.HasHadPasswords() {
 		return
 	}
 	admitsUnproven := func(n *nodeState) bool {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -44,6 +45,17 @@ func TestOverloadedIsNotHung(t *testing.T) {
 			if got := fmt.Sprint(s.checkers[0].Check(s.Ctx, viewer)); !strings.Contains(got, step.want) || strings.Contains(got, step.not) {
 				s.T.Errorf("%+v: %s", step, got)
 			}
+		}
+	})
+}
+
+// A node that answers with an error has given no report, so it must not count as healthy.
+func TestErrorIsNoReport(t *testing.T) {
+	runScene(t, func(s *scene) {
+		healthCall.Handle(s.Nodes[1].Calls, func(context.Context, request) (report, error) { return report{}, errors.New("broken") })
+		viewer := Viewer{Sees: func(*state.Desc) bool { return true }}
+		if got := fmt.Sprint(s.checkers[0].Check(s.Ctx, viewer)); !strings.Contains(got, "degraded link_down n2") {
+			s.T.Error(got)
 		}
 	})
 }

@@ -50,7 +50,6 @@ type nodeState struct {
 	state.Node
 	absence  Problem // NodeDown, NodeHung, NodeStarting or LinkDown if it has given no report
 	failure  error   // the error of the call, if the node has given no report
-	older    bool    // it answers, but its release has no reports
 	late     bool    // it is overloaded and has not answered in time, so report is an earlier one
 	report   report
 	replicas holdings // nil if the node was not asked for its replicas, which then count as complete
@@ -82,7 +81,6 @@ func (c *Checker) survey(ctx context.Context, snapshot *state.Snapshot, req requ
 		asking.Go(func() {
 			var err error
 			n.report, err = c.ask(ctx, n, req)
-			_, n.older = errors.AsType[*grpcnet.Error](err)
 			n.absence, n.failure = c.absenceOf(ctx, n, err), err
 			if err == nil {
 				c.late.note(n.ID, n.report)
@@ -93,9 +91,7 @@ func (c *Checker) survey(ctx context.Context, snapshot *state.Snapshot, req requ
 				n.absence = ""
 			} else if req.Replicas && n.absence == "" {
 				n.replicas, n.report.Replicas = n.report.Replicas, nil
-				if n.older {
-					n.replicas = c.cfg.Engine.Status.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID))
-				} else if n.replicas == nil {
+				if n.replicas == nil {
 					n.replicas = holdings{}
 				}
 			}
@@ -117,7 +113,7 @@ func (c *Checker) absenceOf(ctx context.Context, n *nodeState, err error) Proble
 	switch {
 	case n.report.Opening:
 		return NodeStarting
-	case err == nil, n.older:
+	case err == nil:
 		return ""
 	case errors.Is(err, grpcnet.ErrAbsent):
 		return NodeDown
@@ -125,16 +121,6 @@ func (c *Checker) absenceOf(ctx context.Context, n *nodeState, err error) Proble
 		return LinkDown
 	}
 	return NodeHung
-}
-
-func (s *survey) streamsOn(n replication.NodeID) map[replication.StreamID]replication.Configuration {
-	streams := make(map[replication.StreamID]replication.Configuration)
-	for d := range logs(s.snapshot) {
-		if d.Config.Has(n) {
-			streams[d.ID] = d.Config
-		}
-	}
-	return streams
 }
 
 // surveyReplicas runs a survey that also finds out which replicas are behind. The nodes answer at different moments, so
@@ -148,9 +134,7 @@ func (c *Checker) surveyReplicas(ctx context.Context, req request) *survey {
 	var asking sync.WaitGroup
 	for n, want := range behind {
 		asking.Go(func() {
-			if n.older {
-				maps.Copy(n.replicas, c.cfg.Engine.Status.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID)))
-			} else if r, err := c.ask(ctx, n, request{Await: want}); err == nil {
+			if r, err := c.ask(ctx, n, request{Await: want}); err == nil {
 				maps.Copy(n.replicas, r.Replicas)
 			}
 		})

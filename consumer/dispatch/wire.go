@@ -191,12 +191,11 @@ func (r *reply) decode(b []byte) error {
 		r.deliveries[i] = queue.Delivery{ID: replication.EntryID(d.Uvarint()), Attempt: int(d.Uvarint())}
 	}
 	r.verdicts, r.entries = readList[queue.Verdict](&d), readList[replication.EntryID](&d)
-	if d.More() {
-		if alone := d.Uvarint() != 0; alone && len(r.deliveries) > 0 {
-			r.deliveries[0].Alone = true
-		}
-		r.workers = int(d.Uvarint())
+	alone := d.Uvarint() != 0
+	if alone && len(r.deliveries) > 0 {
+		r.deliveries[0].Alone = true
 	}
+	r.workers = int(d.Uvarint())
 	return d.Finish()
 }
 

@@ -33,7 +33,7 @@ import (
 
 // The beginnings of entries.
 const (
-	WholeHeader           = "\xf8"
+	wholeHeader           = "\xf8"
 	firstHeader           = "\xf9"
 	middleHeader          = "\xfa"
 	lastHeader            = "\xfb"
@@ -131,7 +131,7 @@ func parsePlain(data []byte) Entry {
 		return Entry{}
 	}
 	switch body := data[1:]; data[0] {
-	case WholeHeader[0]:
+	case wholeHeader[0]:
 		return Entry{Kind: Command, Body: body}
 	case firstHeader[0]:
 		return Entry{Kind: FirstPart, Body: body}
@@ -181,7 +181,7 @@ func Frame(name string, command []byte) [][]byte {
 		prefix = NamedHeader + name + "\x00"
 	}
 	if len(command) <= PartBytes {
-		return [][]byte{entry(prefix+WholeHeader, command)}
+		return [][]byte{entry(prefix+wholeHeader, command)}
 	}
 	var entries [][]byte
 	for header := prefix + firstHeader; len(command) > PartBytes; header = middleHeader {

@@ -29,8 +29,6 @@ type Session interface {
 	Snapshot() *state.Snapshot
 	// Notice sends a "NOTICE" or a "WARNING", if the client wants it.
 	Notice(severity string, e *pgerror.Error)
-	// Explain returns an error as the client would get it.
-	Explain(error) *pgerror.Error
 	// NewRows returns the rows that the transaction has for a table that it has created.
 	NewRows(replication.StreamID) [][]byte
 

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/commit"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/turn"
+	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/keycheck"
 	"github.com/walle-log/walle/pgfront/rowrule"
 	"github.com/walle-log/walle/query"
@@ -137,16 +138,12 @@ func (t *rowTest) findDuplicate(ctx context.Context, d state.Desc) error {
 		}
 		return errEnough
 	})
-	told := pgerror.Newf(codeOf(t.session, engine.KindEntryExists), "could not create unique index \"%s\"", k.Name).
+	told := pgerror.Newf(failure.CodeOf(engine.KindEntryExists), "could not create unique index \"%s\"", k.Name).
 		WithDetail("%s is duplicated.", what).
 		WithHint("Rows cannot be deleted. Add a column to the key, or copy the distinct rows into another table that has it.")
 	told.Schema, told.Table, told.Constraint = "public", d.Name, k.Name
 	return told
 }
-
-// codeOf returns the SQLSTATE for a kind of error. It asks the session, because only the table of error kinds may
-// produce these codes.
-func codeOf(s Session, kind engine.Kind) string { return s.Explain(&engine.Error{Kind: kind}).Code }
 
 var errEnough = errors.New("the other entries are not needed")
 

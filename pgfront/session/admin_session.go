@@ -22,7 +22,6 @@ import (
 type adminSession struct{ *Session }
 
 func (s adminSession) Notice(severity string, e *pgerror.Error) { s.out.Notice(severity, e) }
-func (s adminSession) Explain(err error) *pgerror.Error         { return s.node.Explain(err) }
 func (s adminSession) User() string                             { return s.user }
 func (s adminSession) Service() string                          { return s.settings.Get(settings.Service) }
 func (s adminSession) Role() rights.OID                         { return s.access.Role() }

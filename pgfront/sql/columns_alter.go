@@ -36,11 +36,6 @@ type ColumnAction struct {
 // Pass returns the pass in which an action is carried out. Lower passes run first.
 func (a ColumnAction) Pass() int { return int(max(a.Verb, DropDefault)) }
 
-// Tightens reports whether an action adds a key or NOT NULL, which the existing rows may violate.
-func (a ColumnAction) Tightens() bool {
-	return a.Verb == AddKey || a.Verb == SetNotNull || (a.Verb == AddColumn && a.NotNull && !IsConstant(a.Default))
-}
-
 // columnActions reads a list of ADD, DROP and ALTER [COLUMN] …, as in ALTER TABLE.
 func (p *Parser) columnActions() AlterAction {
 	at := p.peek().start - p.base
@@ -49,7 +44,9 @@ func (p *Parser) columnActions() AlterAction {
 	for _, node := range p.asTableStatement("ALTER TABLE t ", len(p.tokens)).GetAlterTableStmt().GetCmds() {
 		a, keys := p.columnAction(node.GetAlterTableCmd(), at)
 		all.Actions = append(all.Actions, a)
-		if generated := a.Counter != nil || (a.Default != nil && !IsConstant(a.Default)); a.Verb == AddColumn && !generated && !a.Tightens() {
+		generated := a.Counter != nil || (a.Default != nil && !IsConstant(a.Default))
+		lacksValue := a.NotNull && !IsConstant(a.Default) // existing rows would violate NOT NULL
+		if a.Verb == AddColumn && !generated && !lacksValue {
 			added.Columns = append(added.Columns, a.ColumnDef)
 		}
 		for _, key := range keys {

@@ -60,9 +60,9 @@ type commentPlace struct {
 
 // findComment looks up the statement's object in the session's catalog, and checks that the role owns the object.
 func findComment(s Session, stmt *sql.Comment, name string) (commentPlace, error) {
-	r := findRelation(s, name)
+	r := findVisibleRelation(s, name)
 	c := commentPlace{stream: r.stream}
-	if r.kind == noRelation || !s.Sees(&r.stream) {
+	if r.kind == noRelation {
 		return c, errNoRelation(name)
 	}
 	if err := s.MustOwn(r.stream); err != nil {

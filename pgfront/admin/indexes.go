@@ -98,7 +98,7 @@ func DropIndex(ctx context.Context, s Session, stmt *sql.DropIndex) error {
 		case ok && s.Sees(&d):
 			names, err = append(names, name), cmp.Or(s.MustOwn(d), mustBeNoConstraint(d, name))
 		default:
-			err = errNoIndex(s, now, name, stmt.IfExists)
+			err = errNoIndex(s, name, stmt.IfExists)
 		}
 		if err != nil {
 			return err
@@ -141,12 +141,12 @@ func checkKeyDrops(ctx context.Context, s Session, now *state.Snapshot, indexes 
 	return nil
 }
 
-func errNoIndex(s Session, now *state.Snapshot, name string, ifExists bool) error {
-	if d, ok := now.Stream(name); ok && s.Sees(&d) {
+func errNoIndex(s Session, name string, ifExists bool) error {
+	switch r := findVisibleRelation(s, name); r.kind {
+	case streamRelation:
 		return pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not an index", name).WithHint("Use DROP STREAM to remove a stream.")
-	}
-	if d, ok := s.Cluster().Indexes.StreamOfBuiltIn(now, name); ok && s.Sees(&d) {
-		return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop index %s because stream %s requires it", name, d.Name).
+	case builtInIndex:
+		return pgerror.Newf(pgerrcode.DependentObjectsStillExist, "cannot drop index %s because stream %s requires it", name, r.stream.Name).
 			WithHint("Only the indexes of CREATE INDEX can be dropped.")
 	}
 	return skipIf(s, ifExists, errUndefinedIndex(name))
@@ -163,16 +163,12 @@ func AlterIndex(ctx context.Context, s Session, stmt *sql.AlterIndex) error {
 	if err != nil {
 		return skipMissingRelation(s, stmt.IfExists, stmt.Index.Name, err)
 	}
-	now, err := refresh(ctx, s)
-	if err != nil {
+	if _, err := refresh(ctx, s); err != nil {
 		return err
 	}
-	d, found := now.StreamOfIndex(name)
-	if !found {
-		d, found = s.Cluster().Indexes.StreamOfBuiltIn(now, name)
-	}
-	if !found || !s.Sees(&d) {
+	r := findVisibleRelation(s, name)
+	if r.kind != createdIndex && r.kind != builtInIndex {
 		return skipIf(s, stmt.IfExists, pgerror.Newf(pgerrcode.UndefinedTable, "index \"%s\" does not exist", name))
 	}
-	return s.MustOwn(d)
+	return s.MustOwn(r.stream)
 }

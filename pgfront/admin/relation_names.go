@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/jackc/pgerrcode"
 
@@ -46,6 +47,14 @@ func findRelation(s Session, name string) namedRelation {
 	return namedRelation{}
 }
 
+// findVisibleRelation is like findRelation, but finds nothing that the role may not see.
+func findVisibleRelation(s Session, name string) namedRelation {
+	if r := findRelation(s, name); r.kind != noRelation && s.Sees(&r.stream) {
+		return r
+	}
+	return namedRelation{}
+}
+
 // furtherKey returns the further key whose index is r. After a restore, a key and its index can have different names.
 func (r namedRelation) furtherKey() (state.FurtherKey, bool) {
 	listed, isKey := r.stream.ListedSchema().KeyNamed(r.name)
@@ -58,22 +67,72 @@ func (r namedRelation) furtherKey() (state.FurtherKey, bool) {
 // isRelation reports whether a stream, an index or a sequence has the given name.
 func isRelation(s Session, name string) bool { return findRelation(s, name).kind != noRelation }
 
-// checkNotIndexName refuses to give a stream the name of a createdIndex. It does not consider the names of built-in
-// indexes and of sequences.
-func checkNotIndexName(ctx context.Context, s Session, name string) error {
-	isTaken := func(now *state.Snapshot) bool {
-		_, isIndex := now.StreamOfIndex(name)
-		// After a restore, a name may mean both a stream and an index, and IF NOT EXISTS must still pass.
-		_, isStream := now.Stream(name)
-		return isIndex && !isStream
+// isImposed reports whether r has a name that its owner cannot change. That holds for every built-in index except a
+// table's main key. Before Version14, it also holds for main keys and sequences, whose names follow that of their table.
+//
+// In PostgreSQL, such a relation would not exist, or would have another name. So it does not keep a new stream, main
+// key or sequence from having the same name.
+func (r namedRelation) isImposed(version state.ClusterVersion) bool {
+	if r.kind == builtInIndex && (!r.stream.Schema.IsTable() || r.name != r.stream.Schema.OwnKeyName(r.stream.Name)) {
+		return true
 	}
-	if !isTaken(s.Snapshot()) {
+	return version < state.Version14 && (r.kind == builtInIndex || r.kind == sequenceRelation)
+}
+
+// checkNewNames returns an error if a stream would get a name that is taken. For a new table, it also checks the names
+// of the keys and the sequence in the schema. For a rename, schema is nil.
+//
+// If a stream with that name exists, there is no error: the caller reports that case, or skips it for IF NOT EXISTS.
+func checkNewNames(ctx context.Context, s Session, stream string, schema *state.Schema) error {
+	if findNameClash(s, stream, schema) == nil {
 		return nil
 	}
-	if now, err := refresh(ctx, s); err != nil || !isTaken(now) {
+	if _, err := refresh(ctx, s); err != nil { // another node may just have freed the name
 		return err
 	}
-	return errRelationExists(name).WithDetail("An index has that name.").WithHint("Choose another name, or drop the index.")
+	return findNameClash(s, stream, schema)
+}
+
+// findNameClash is checkNewNames for the catalog as the session knows it.
+func findNameClash(s Session, stream string, schema *state.Schema) error {
+	if _, exists := s.Snapshot().Stream(stream); exists {
+		return nil
+	}
+	version := s.Snapshot().ClusterVersion()
+	names := relationNames(stream, schema, version)
+	for i, name := range names {
+		_, isFurtherKey := schema.KeyNamed(name)
+		switch r := findRelation(s, name); {
+		case slices.Contains(names[:i], name):
+			return errRelationExists(name).WithDetail("The statement uses that name twice.").
+				WithHint("Give the table, its keys and its sequence different names.")
+		case r.kind == noRelation:
+		case isFurtherKey || !r.isImposed(version): // a further key follows the rule of CREATE INDEX
+			return errRelationExists(name).WithDetail("Tables, streams, keys, indexes and sequences need different names.").
+				WithHint("Choose another name, or first rename or drop the relation that has this one.")
+		}
+	}
+	return nil
+}
+
+// relationNames lists the name of a stream, and for a table also the names of its keys and its sequence. Before
+// Version14 it leaves out the sequence, which cannot avoid a name that is taken. The catalog still refuses two
+// sequences with one name.
+func relationNames(stream string, schema *state.Schema, version state.ClusterVersion) []string {
+	names := []string{stream}
+	if !schema.IsTable() {
+		return names
+	}
+	if schema.IsUnique() {
+		names = append(names, schema.OwnKeyName(stream))
+	}
+	for _, k := range schema.FurtherKeys() {
+		names = append(names, k.Name)
+	}
+	if sequence := schema.SequenceName(stream); sequence != "" && version >= state.Version14 {
+		names = append(names, sequence)
+	}
+	return names
 }
 
 // belongsToOther reports whether the name is taken by a relation that does not belong to the given table.
@@ -82,12 +141,18 @@ func belongsToOther(s Session, table, name string) bool {
 	return r.kind != noRelation && r.stream.Name != table
 }
 
-// avoidKeyName gives the main key of a new table another name if its default name is taken, for example by the key of a
-// renamed table.
-func avoidKeyName(s Session, req *state.CreateRequest) {
-	if schema := req.Schema; schema.Table && schema.IsUnique() && schema.KeyName == "" {
-		schema.NameOwnKey(req.Name, freeName(s, req.Name, schema.OwnKeyName(req.Name)))
+// nameMainKey settles the name of a new table's main key. A name that the statement has stated is kept. The default name
+// gets a number if it is taken, for example by the key of a renamed table.
+func nameMainKey(s Session, req *state.CreateRequest) {
+	schema := req.Schema
+	if !schema.Table || !schema.IsUnique() {
+		return
 	}
+	name := schema.KeyName
+	if name == "" {
+		name = freeName(s, req.Name, schema.OwnKeyName(req.Name))
+	}
+	schema.NameOwnKey(req.Name, name)
 }
 
 // AvoidCounterName renames the counter of a new or restored table if its name is taken. It uses the default name, and
@@ -104,21 +169,6 @@ func AvoidCounterName(s Session, req *state.CreateRequest) {
 
 func freeName(s Session, table, name string) string {
 	return state.FreeName(name, func(name string) bool { return belongsToOther(s, table, name) })
-}
-
-// checkSequenceName returns an error if the counter of a new table would have the name of another relation.
-func checkSequenceName(s Session, req state.CreateRequest) error {
-	name := req.Schema.SequenceName(req.Name)
-	for _, d := range s.Snapshot().WithSequence(name) {
-		if d.Name != req.Name {
-			return errRelationExists(name).WithDetail("The counter of another table has that name.").
-				WithHint("Choose another or a shorter name for the table, its column or its sequence.")
-		}
-	}
-	if name != "" && req.Schema.Counter.Name != "" && belongsToOther(s, req.Name, name) {
-		return errRelationExists(name)
-	}
-	return nil
 }
 
 func errRelationExists(name string) *pgerror.Error {

@@ -15,16 +15,21 @@ import (
 // names, as in PostgreSQL. With ALTER STREAM, default names follow the new name, so that a restored copy can replace
 // its original.
 func renameStream(ctx context.Context, s Session, name string, action sql.RenameStream, keepsNames bool) error {
-	if err := checkNotIndexName(ctx, s, action.To); err != nil {
+	if err := checkNewNames(ctx, s, action.To, nil); err != nil {
 		return err
 	}
 	return rename(ctx, s, catalog.AlterRequest{Name: name, KeepsNames: keepsNames}, action, func(d state.Desc) error {
-		err := s.MustOwn(d)
-		if err == nil {
-			_, err = s.MayCreate()
-		}
-		return err
+		return mayRename(s, d)
 	})
+}
+
+// mayRename returns an error unless the role may rename a stream, or one of the stream's indexes or its sequence.
+func mayRename(s Session, d state.Desc) error {
+	if err := s.MustOwn(d); err != nil {
+		return err
+	}
+	_, err := s.MayCreate()
+	return err
 }
 
 // rename renames the stream or the consumer that req names. The callback permitted checks that the role may do so.

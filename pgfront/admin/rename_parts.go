@@ -22,8 +22,8 @@ func RenameRelation(ctx context.Context, s Session, stmt *sql.RenameRelation) er
 	if err != nil {
 		return skipMissingRelation(s, stmt.IfExists, stmt.Relation.Name, err)
 	}
-	switch r := findRelation(s, name); {
-	case r.kind == noRelation || !s.Sees(&r.stream):
+	switch r := findVisibleRelation(s, name); {
+	case r.kind == noRelation:
 		return skipMissingRelation(s, stmt.IfExists, name, errNoRelation(name))
 	case stmt.Sequence && r.kind != sequenceRelation:
 		return pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not a sequence", name)
@@ -41,7 +41,7 @@ func renameTable(ctx context.Context, s Session, name string, action sql.RenameS
 		if _, err := refresh(ctx, s); err != nil {
 			return err
 		}
-		if r := findRelation(s, name); r.kind != noRelation && r.kind != streamRelation && s.Sees(&r.stream) {
+		if r := findVisibleRelation(s, name); r.kind != noRelation && r.kind != streamRelation {
 			return renamePart(ctx, s, r, action.To)
 		}
 	}
@@ -51,7 +51,7 @@ func renameTable(ctx context.Context, s Session, name string, action sql.RenameS
 // renamePart renames an index or a sequence. The session's catalog must already be up to date.
 func renamePart(ctx context.Context, s Session, r namedRelation, to string) error {
 	d := r.stream
-	if err := s.MustOwn(d); err != nil {
+	if err := mayRename(s, d); err != nil {
 		return err
 	}
 	if isRelation(s, to) {

@@ -46,7 +46,7 @@ func streamCreation(ctx context.Context, s Session, stmt *sql.CreateStream) (*cr
 	}
 	c := &creation{session: s, stmt: stmt, stated: definition.Stated{Request: req, Columns: stmt.Columns, Options: stmt.Options}}
 	c.mayCreate = func() error {
-		return cmp.Or(refusal, checkNotIndexName(ctx, s, name), checkSequenceName(s, req), checkKeyNames(s, req), checkNewHistories(ctx, s, req))
+		return cmp.Or(refusal, checkNewNames(ctx, s, name, req.Schema), checkNewHistories(ctx, s, req))
 	}
 	c.create = func() (state.Desc, bool, error) {
 		if err := c.mayCreate(); err != nil {

@@ -37,7 +37,7 @@ func readKeys(s Session, req *state.CreateRequest, stmt *sql.CreateStream) error
 		if err := addVersion(schema); err != nil {
 			return err
 		}
-		avoidKeyName(s, req)
+		nameMainKey(s, req)
 	}
 	for _, key := range further {
 		if err := declareKey(s, req.Name, schema, key); err != nil {
@@ -101,7 +101,7 @@ func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
 		return pgerror.Unsupported("%s on a column other than the key", kind).
 			WithDetail("A stream has one key, which is \"%s\".", schema.Columns[schema.Key-1].Name).
 			WithHint("Use CREATE TABLE, which takes several unique keys.")
-	case key.Name != "" && key.Name != name && schema.Table:
+	case key.Name != "" && schema.Table:
 		schema.KeyName = key.Name
 	case key.Name != "" && key.Name != name:
 		return pgerror.Unsupported("choosing the name of a constraint").
@@ -156,16 +156,6 @@ func declareKey(s Session, table string, schema *state.Schema, def sql.UniqueKey
 	}
 	schema.Keys = append(schema.Keys, key)
 	return explainColumns("", state.Ref{Name: table}.Named(schema.Check()))
-}
-
-// checkKeyNames returns an error if a further key of a new table has the name of a relation.
-func checkKeyNames(s Session, req state.CreateRequest) error {
-	for _, k := range req.Schema.FurtherKeys() {
-		if isOtherRelation(s, req.Name, k.Name) && !isRelation(s, req.Name) {
-			return errRelationExists(k.Name)
-		}
-	}
-	return nil
 }
 
 // isOtherRelation is isRelation, except for the further keys of one table, which the statement may drop or restate.

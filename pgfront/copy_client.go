@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/jackc/pgerrcode"
 
@@ -63,12 +62,7 @@ func (c *copyClient) Receive(ctx context.Context, rows copying.Layout, to copyin
 	s := c.conv
 	c.sendLayout('G', rows)
 	s.Out().Flush()
-	stop := context.AfterFunc(ctx, func() { _ = s.Life().SetReadDeadline(time.Unix(1, 0)) })
-	defer func() {
-		if !stop() {
-			_ = s.Life().SetReadDeadline(time.Time{}) // if the connection is broken, the next read reports that
-		}
-	}()
+	defer s.interruptReads(ctx)()
 	for {
 		refills := !s.Reader().Ready()
 		if err := to.BeforeRead(ctx, refills); err != nil {

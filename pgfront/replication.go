@@ -171,15 +171,6 @@ func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 
 // message reads the next message. It gives up when ctx ends.
 func (c *subscriber) message(ctx context.Context) (kind byte, body []byte, err error) {
-	life, woken := c.conv.Life(), make(chan struct{})
-	stop := context.AfterFunc(ctx, func() {
-		defer close(woken)
-		_ = life.SetReadDeadline(time.Unix(1, 0)) // if this fails, the read fails too
-	})
-	kind, body, err = c.conv.Reader().Message()
-	if !stop() {
-		<-woken
-		_ = life.SetReadDeadline(time.Time{})
-	}
-	return kind, body, err
+	defer c.conv.interruptReads(ctx)()
+	return c.conv.Reader().Message()
 }

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"context"
 	"errors"
 	"os"
 	"sync"
@@ -95,6 +96,21 @@ func (w *watch) stop() {
 	_ = s.Life().SetReadDeadline(time.Unix(1, 0)) // if this fails, the next read fails too
 	<-done
 	_ = s.Life().SetReadDeadline(time.Time{})
+}
+
+// interruptReads makes reads from the client fail once ctx ends. The function that it returns lets them work again.
+func (s *conversation) interruptReads(ctx context.Context) (end func()) {
+	life, interrupted := s.Life(), make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		defer close(interrupted)
+		_ = life.SetReadDeadline(time.Unix(1, 0)) // if this fails, the read fails too
+	})
+	return func() {
+		if !stop() {
+			<-interrupted // or the deadline might be set after it was cleared, and end the session
+			_ = life.SetReadDeadline(time.Time{})
+		}
+	}
 }
 
 // batchContinues reports whether another statement of the batch has arrived behind the one that is being watched.

@@ -4,6 +4,8 @@ import "github.com/walle-log/walle/pgfront/settings"
 
 // Transaction is what the reads of one transaction share. The zero value has read nothing.
 type Transaction struct {
+	// DoubtsNames means that a statement has found its streams in a catalog that the node could not confirm.
+	DoubtsNames bool
 	// SeesNothing means that the transaction uses the snapshot of a new replication slot, in which all streams are
 	// empty.
 	SeesNothing bool

@@ -40,11 +40,15 @@ const confirmPause = 100 * time.Millisecond
 // unconfirmed wraps the scan of a tail that begins without a majority. The parameter known is the last entry that this
 // node knows at that time.
 func (r *Stream) unconfirmed(scan engine.Scanner, known replication.EntryID) engine.Scanner {
-	desc, exists := r.reader.Catalog.Snapshot().StreamByID(r.desc.ID)
-	if !exists {
-		desc = r.desc
+	return &unconfirmedScan{Scanner: scan, node: r.reader.Node, stream: r.underItsName(), permit: r.permit(), known: known}
+}
+
+// underItsName returns the newest description in which the stream has the name that the statement has used.
+func (r *Stream) underItsName() state.Desc {
+	if now, _ := r.reader.Catalog.Snapshot().StreamByID(r.desc.ID); now.Name == r.desc.Name {
+		return now
 	}
-	return &unconfirmedScan{Scanner: scan, node: r.reader.Node, stream: desc, permit: r.permit(), known: known}
+	return r.desc
 }
 
 func (s *unconfirmedScan) Next(ctx context.Context) bool {
@@ -94,8 +98,13 @@ func (s *unconfirmedScan) check() error {
 	if err := s.permit.Check(); err != nil {
 		return err
 	}
-	if now, exists := s.node.Catalog.Snapshot().StreamByID(s.stream.ID); !exists || now.Named != s.stream.Named {
-		return pgerror.Newf(pgerrcode.SerializationFailure, "stream \"%s\" was renamed or dropped", s.stream.Name).
+	return s.node.checkNamed(s.stream)
+}
+
+// checkNamed returns an error if the stream of a tail has lost the name under which the tail has found it.
+func (n *Node) checkNamed(found state.Desc) error {
+	if now, exists := n.Catalog.Snapshot().StreamByID(found.ID); !exists || now.Named != found.Named {
+		return pgerror.Newf(pgerrcode.SerializationFailure, "stream \"%s\" was renamed or dropped", found.Name).
 			WithDetail("The tail began while this node was cut off, and may have followed the name's former stream.").
 			WithHint("Look the stream up again, and check your position in it.")
 	}

@@ -184,7 +184,8 @@ func (c *Counters) SetValue(ctx context.Context, table query.OID, value int64, c
 	if err != nil {
 		return err
 	}
-	if err := s.access.MustOwn(d); err != nil {
+	s.life.Turns().Pause()
+	if err := c.mustOwn(ctx, d); err != nil {
 		return err
 	}
 	name, greatest := sequenceOf(&d)
@@ -192,7 +193,6 @@ func (c *Counters) SetValue(ctx context.Context, table query.OID, value int64, c
 		return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "setval: value %d is out of bounds for sequence \"%s\" (1..%d)", value, name, greatest)
 	}
 	c.ahead = drawnAhead{}
-	s.life.Turns().Pause()
 	if set := (state.CounterSet{ID: d.ID, Value: value, Called: called}); IsNew(&d) {
 		s.tx.draft.tables.setCounter(d.ID, set.Applied(state.Counted{}))
 	} else {
@@ -206,6 +206,22 @@ func (c *Counters) SetValue(ctx context.Context, table query.OID, value int64, c
 		c.setCurrent(&d, value)
 	}
 	return engine.Named(err, d.Name)
+}
+
+// mustOwn checks the table's owner in a fresh catalog, because no other node checks who has set a counter.
+func (c *Counters) mustOwn(ctx context.Context, d state.Desc) error {
+	s := c.session
+	if IsNew(&d) {
+		return s.access.MustOwn(d)
+	}
+	if _, err := s.node.cfg.Catalog.Refresh(ctx); err != nil {
+		return engine.Named(err, d.Name)
+	}
+	now, exists := s.Catalog().StreamByID(d.ID)
+	if !exists {
+		return d.Ref().ErrorOf("alter", engine.KindNoStream)
+	}
+	return s.access.MustOwn(now)
 }
 
 // CounterState returns last_value and is_called.

@@ -124,6 +124,9 @@ func (r *Resolver) Confirm(timeout time.Duration, deps []Dependency) (*state.Sna
 	ctx, cancel := context.WithTimeout(r.session.life.Running(), r.session.node.cfg.Engine.Patience.For(timeout))
 	defer cancel()
 	_, err := r.session.node.cfg.Catalog.Names.Confirm(ctx, refsOf(deps)...)
+	if err != nil {
+		r.session.tx.reads.DoubtsNames = true
+	}
 	return r.session.Catalog(), failure.Ended(ctx, err)
 }
 

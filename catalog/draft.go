@@ -29,19 +29,18 @@ type Draft struct {
 	Statements *Statements
 	// Role is the role of the running statement.
 	Role rights.OID
-	// User is the role that has signed in. It must remain a member of the statements' roles until the commit. It is 0
-	// if the draft has no client.
-	User rights.OID
 
 	catalog  *Catalog
+	user     rights.OID          // see NewDraft
 	view     *state.Snapshot     // the changes, on top of the newest snapshot to which they applied
 	tried    replication.EntryID // the newest catalog version to which Snapshot has tried to apply the changes
 	conflict error               // why the changes did not apply to that version, or nil
 }
 
-// NewDraft returns a draft without changes.
-func NewDraft(c *Catalog) *Draft {
-	d := &Draft{catalog: c}
+// NewDraft returns a draft without changes. The parameter user is the role that has signed in, or 0 if the draft has
+// no client. That role must remain a member of the statements' roles until the commit.
+func NewDraft(c *Catalog, user rights.OID) *Draft {
+	d := &Draft{catalog: c, user: user}
 	d.Statements = &Statements{catalog: c, cfg: &c.cfg, draft: d}
 	d.Reset(c.Snapshot())
 	return d
@@ -53,8 +52,8 @@ func (d *Draft) Snapshot() *state.Snapshot {
 	if base := d.catalog.Snapshot(); base.Version() != d.tried {
 		var view *state.Snapshot
 		d.tried = base.Version()
-		if view, d.conflict = d.Changes().On(base); d.conflict == nil && d.User != 0 {
-			d.conflict = d.Changes().CheckUser(base, d.User)
+		if view, d.conflict = d.Changes().On(base); d.conflict == nil && d.user != 0 {
+			d.conflict = d.Changes().CheckUser(base, d.user)
 		}
 		if d.conflict == nil {
 			d.view = view
@@ -86,7 +85,7 @@ func (d *Draft) Check() error {
 
 // overtakenBy returns the error for a draft that the fold refuses, although each of its statements had succeeded.
 func overtakenBy(refusal error) error {
-	if _, isMarked := refusal.(*state.MarkedError); isMarked || errors.Is(refusal, state.ErrAbandoned) || engine.KindOf(refusal) == engine.KindQuota {
+	if errors.As(refusal, new(*state.MarkedError)) || errors.Is(refusal, state.ErrAbandoned) || engine.KindOf(refusal) == engine.KindQuota {
 		return refusal
 	}
 	return &OvertakenError{refusal}
@@ -101,27 +100,17 @@ func (d *Draft) Refresh(ctx context.Context) (*state.Snapshot, error) {
 	return d.view, err
 }
 
-// Add applies a change to the view that Snapshot or Refresh has returned last. If another commit has marked the table, Add
-// waits for that commit, and uses a newer view.
-func (d *Draft) Add(ctx context.Context, ch state.Change) (state.Outcome, error) {
-	for {
-		view, out := d.view.Try(ch, d.Role)
-		marked, isMarked := out.Err.(*state.MarkedError)
-		if errors.Is(out.Err, state.ErrRightsMovedOn) {
-			return out, &OvertakenError{&state.ConflictError{}}
-		} else if view.Draft().EntryBytes() > rpc.MaxChange {
-			return out, errTooManyChanges
-		} else if !isMarked {
-			d.view = view
-			return out, out.Err
-		}
-		if err := d.catalog.Preparations.AwaitUnmarked(ctx, marked.Stream); err != nil {
-			return out, err
-		}
-		if err := d.Check(); err != nil {
-			return out, err
-		}
+// Add applies a change to the view that Snapshot or Refresh has returned last.
+func (d *Draft) Add(ch state.Change) (state.Outcome, error) {
+	view, out := d.view.Try(ch, d.Role)
+	switch {
+	case errors.Is(out.Err, state.ErrRightsMovedOn):
+		return out, &OvertakenError{&state.ConflictError{}}
+	case view.Draft().EntryBytes() > rpc.MaxChange:
+		return out, errTooManyChanges
 	}
+	d.view = view
+	return out, out.Err
 }
 
 // create implements Statements.create for a draft.
@@ -137,7 +126,7 @@ func (d *Draft) create(ctx context.Context, name state.Ref, req state.CreateRequ
 	if err != nil {
 		return state.Desc{}, false, err
 	}
-	out, err := d.Add(ctx, ch)
+	out, err := d.Add(ch)
 	return out.Desc, false, err
 }
 
@@ -157,7 +146,7 @@ func (d *Draft) change(ctx context.Context, op string, name state.Ref, guard Gua
 	if err := d.Check(); err != nil {
 		return state.Desc{}, err
 	}
-	out, err := d.Add(ctx, of(found))
+	out, err := d.Add(of(found))
 	return out.Desc, name.Named(err)
 }
 
@@ -169,7 +158,7 @@ func (d *Draft) changeRights(ctx context.Context, by rights.OID, edit func(*righ
 	}
 	entry, err := rightsEntry(view, by, edit)
 	if entry != nil {
-		_, err = d.Add(ctx, entry)
+		_, err = d.Add(entry)
 	}
 	return err
 }
@@ -250,7 +239,10 @@ func (d *Draft) checkEntry(ctx context.Context, entry state.Change) error {
 			return err
 		}
 	}
-	if _, err := d.Refresh(ctx); err != nil { // the fold does not check the rights of the statements' roles
+	// The fold does not check the rights of the statements' roles. Check them even if the catalog has not changed since
+	// the last statement, because it may have changed between that statement's own check and its call of Add.
+	d.tried = 0
+	if _, err := d.Refresh(ctx); err != nil {
 		return err
 	}
 	return c.checkSize(entry)

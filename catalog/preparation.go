@@ -46,8 +46,8 @@ func (ps *Preparations) Begin() *Preparation { return &Preparation{all: ps} }
 func (p *Preparation) Commit() state.CommitID { return p.commit }
 
 // Prepare creates the commit's new tables without names, so that they are invisible, and returns them in the order
-// given. It also marks the existing streams that the commit will change (see state.Mark), and waits while another
-// commit has marked one of them. If one of those streams has been redefined, the error is an *OvertakenError.
+// given. It also marks the existing streams that the commit will change (see state.Mark). If one of those
+// streams has been redefined, the error is an *OvertakenError.
 func (p *Preparation) Prepare(ctx context.Context, tables []state.StreamCreated, marks []state.Marking) (nameless []state.Desc, _ error) {
 	c := p.all.catalog
 	ctx, cancel := c.bounded(ctx)
@@ -133,31 +133,33 @@ func (ps *Preparations) Abandon(ctx context.Context, commit state.CommitID) erro
 // LockWait begins a wait for another session. The context that it returns ends if the client's lock_timeout passes.
 type LockWait func(context.Context) (_ context.Context, end func())
 
-type lockWaitKey struct{}
-
-// WithLockWait returns a context under which begin limits each wait for another commit. Any change of the catalog can
-// meet such a wait, so the limit travels with the statement's context.
-func WithLockWait(ctx context.Context, begin LockWait) context.Context {
-	return context.WithValue(ctx, lockWaitKey{}, begin)
+// RetryMarked calls try. As long as try fails because another commit has marked a stream, RetryMarked waits for that
+// commit to end, and calls try again. begin limits each wait, and may be nil.
+//
+// try has to repeat its look-ups and its checks of privileges, and not only propose the same change again. A wait can
+// last for a whole validation, and the other commit may rename an index, or give the table to another owner.
+func (ps *Preparations) RetryMarked(ctx context.Context, begin LockWait, try func() error) error {
+	for {
+		err := try()
+		marked, ok := errors.AsType[*state.MarkedError](err)
+		if !ok {
+			return err
+		}
+		limit, end := context.Background(), func() {} // not derived from ctx, because progress must not restart the limit
+		if begin != nil {
+			limit, end = begin(limit)
+		}
+		// A validation may take long, so the wait counts as progress for as long as the catalog answers.
+		err = ps.awaitUnmarked(ctx, limit, marked.Stream, func() { progress.Report(ctx) })
+		end()
+		if err != nil {
+			return err
+		}
+	}
 }
 
-// AwaitUnmarked waits until no commit has marked a stream. A validation may take long, so the wait counts as progress for
-// as long as the catalog answers. The LockWait of ctx can end it sooner.
-func (ps *Preparations) AwaitUnmarked(ctx context.Context, id replication.StreamID) error {
-	if d, _ := ps.catalog.Snapshot().StreamByID(id); !d.Mark.IsSet() {
-		return nil
-	}
-	limit := context.Background() // not derived from ctx, because reports of progress must not restart the limit
-	if begin, ok := ctx.Value(lockWaitKey{}).(LockWait); ok {
-		var end func()
-		limit, end = begin(limit)
-		defer end()
-	}
-	return ps.awaitUnmarked(ctx, limit, id, func() { progress.Report(ctx) })
-}
-
-// awaitUnmarked implements AwaitUnmarked. It calls answered whenever an entry of the catalog arrives or a refresh
-// succeeds. If limit ends first, the error is its cause.
+// awaitUnmarked waits until no commit has marked a stream. It calls answered whenever an entry of the catalog arrives or
+// a refresh succeeds. If limit ends first, the error is its cause.
 func (ps *Preparations) awaitUnmarked(ctx, limit context.Context, id replication.StreamID, answered func()) error {
 	c := ps.catalog
 	for {

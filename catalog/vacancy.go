@@ -70,7 +70,7 @@ func (v *Vacancy) Clear(ctx context.Context, list []state.Desc) error {
 	listed := make(map[replication.StreamID]bool)
 	list = slices.DeleteFunc(slices.Clone(list), func(d state.Desc) bool {
 		claim, cleared := v.claims[d.ID]
-		needless := listed[d.ID] || d.Sequenced() || d.Restoring || (cleared && (claim == nil || claim.Err() == nil))
+		needless := listed[d.ID] || needsNoClaim(d) || (cleared && (claim == nil || claim.Err() == nil))
 		listed[d.ID] = true
 		return needless
 	})
@@ -97,8 +97,11 @@ func (v *Vacancy) Clear(ctx context.Context, list []state.Desc) error {
 // Has reports whether Clear has dealt with d, or d needs no claim.
 func (v *Vacancy) Has(d state.Desc) bool {
 	_, cleared := v.claims[d.ID]
-	return cleared || d.Sequenced() || d.Restoring
+	return cleared || needsNoClaim(d)
 }
+
+// needsNoClaim reports whether d is a log that no client can claim.
+func needsNoClaim(d state.Desc) bool { return d.Sequenced() || d.Restoring }
 
 // HasOutwaited reports whether Clear could not claim d, and has instead waited for its leases to expire. That happens
 // only with force.

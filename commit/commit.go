@@ -41,6 +41,9 @@ type Rows interface {
 	// Try returns the existing stream, and the error that appending its rows would cause now. The stream is nil if the
 	// transaction has no rows for an existing stream, or if all of them would be skipped.
 	Try(context.Context) (*state.Desc, error)
+	// Resume is called when an attempt has been abandoned. The client does not get the errors of that attempt's Fill and
+	// Try, so they must not make later appends fail (rule S7 of package sequencer).
+	Resume()
 	// Append appends the rows for the existing stream. It is called after every commit that has been published. The
 	// parameter tables has the same meaning as in catalog.Committed.
 	Append(ctx context.Context, tables map[replication.StreamID]state.Desc) error
@@ -52,6 +55,7 @@ type NoRows struct{}
 func (NoRows) Fills(replication.StreamID) bool                                   { return false }
 func (NoRows) Fill(context.Context, []state.DraftTable, []state.Desc) error      { return nil }
 func (NoRows) Try(context.Context) (*state.Desc, error)                          { return nil, nil }
+func (NoRows) Resume()                                                           {}
 func (NoRows) Append(context.Context, map[replication.StreamID]state.Desc) error { return nil }
 
 // Commit publishes the changes of one Draft, and appends the rows of its transaction.
@@ -90,12 +94,13 @@ type Result struct {
 // If Run returns an error, nothing has changed, unless the error is of KindUnknown. In that case the changes may have
 // been published, but the rows for the existing stream have not been appended.
 func (c Commit) Run(ctx context.Context) (Result, error) {
-	ctx = catalog.WithLockWait(ctx, c.Session.WaitForLease)
 	a := attempt{Commit: c, gentle: NewEviction(c.Catalog, c.Session, false), forced: NewEviction(c.Catalog, c.Session, true)}
 	r := Result{Forced: c.Draft.forcesAll()}
-	err := attempting(func() (err error) {
-		r.Committed, err = a.run(ctx)
-		return err
+	err := c.Catalog.Preparations.RetryMarked(ctx, c.Session.WaitForLease, func() error {
+		return attempting(func() (err error) {
+			r.Committed, err = a.run(ctx)
+			return a.explainAbandoned(err)
+		})
 	})
 	a.gentle.End(ctx)
 	a.forced.End(ctx)
@@ -126,7 +131,7 @@ func attempting(try func() error) error {
 		err := try()
 		if errors.Is(err, state.ErrAbandoned) {
 			abandoned++
-		} else if err != errMovedOn && !errors.As(err, new(*state.MarkedError)) {
+		} else if err != errMovedOn {
 			return err
 		}
 		if abandoned == abandonedMax {
@@ -159,11 +164,22 @@ func (a *attempt) run(ctx context.Context) (catalog.Committed, error) {
 	}
 	if err := a.work(ctx); err != nil {
 		if ctx.Err() == nil && a.prepared.IsAbandoned() { // err may only say that a nameless table is gone
+			a.Rows.Resume()
 			err = state.Abandoned()
 		}
 		return catalog.Committed{}, err
 	}
 	return a.publish(ctx)
+}
+
+// explainAbandoned turns the error of an abandoned attempt into a *catalog.OvertakenError, if the attempt had trial
+// rules. Those stay in their tables as dropped rules, so the draft no longer applies, and only running the statements
+// again can help.
+func (a *attempt) explainAbandoned(err error) error {
+	if errors.Is(err, state.ErrAbandoned) && slices.ContainsFunc(a.trials, (*trial).hasRules) {
+		return &catalog.OvertakenError{Cause: err}
+	}
+	return err
 }
 
 func (a *attempt) evictions() []*Eviction { return []*Eviction{a.gentle, a.forced} }
@@ -191,6 +207,9 @@ func (a *attempt) plan(ctx context.Context) error {
 	}
 	for _, t := range a.trials {
 		t.chooseRules()
+		if err := t.table.CheckTrial(t.checks, t.keys); err != nil {
+			return err
+		}
 	}
 	// Try the rows before any trial begins. A full quota can refuse every retry of a migration for hours. Each retry would
 	// leave dropped trial rules in the table's schema, where they count against the limits of keys and checks.
@@ -208,15 +227,15 @@ func (a *attempt) plan(ctx context.Context) error {
 	return nil
 }
 
-// reserve waits for other commits that are changing the draft's tables. Then it reserves the streams that the draft
-// drops or renames (step 1 of Eviction).
+// reserve returns an error if another commit is changing one of the draft's tables. Otherwise it reserves the
+// streams that the draft drops or renames (step 1 of Eviction).
 func (a *attempt) reserve(ctx context.Context) error {
 	for _, t := range a.Draft.Changes().Tables() {
 		e := a.gentle
 		if a.Draft.isForced(t.ID()) {
 			e = a.forced
 		}
-		if err := e.awaitOtherCommit(ctx, t.ID()); err != nil {
+		if err := e.checkUnmarked(ctx, t.ID()); err != nil {
 			return err
 		}
 	}

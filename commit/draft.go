@@ -26,8 +26,10 @@ type notes struct {
 	forced []replication.StreamID // see NoteForce. Savepoints share the list, so it is never changed in place
 }
 
-// NewDraft returns a draft without changes.
-func NewDraft(c *catalog.Catalog) *Draft { return &Draft{Draft: catalog.NewDraft(c)} }
+// NewDraft returns a draft without changes. The arguments are those of catalog.NewDraft.
+func NewDraft(c *catalog.Catalog, user rights.OID) *Draft {
+	return &Draft{Draft: catalog.NewDraft(c, user)}
+}
 
 // Savepoint is a state of a Draft that RollbackTo can restore.
 type Savepoint struct {

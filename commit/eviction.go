@@ -19,7 +19,8 @@ import (
 //  3. It renews the reservations, which fails if another claim has come before the mark. Then it begins again.
 //  4. It publishes the change, however long that takes.
 //
-// Step 2 is skipped until the cluster has state.Version14. One goroutine owns an Eviction, and has to call End.
+// Step 2 is skipped until the cluster has state.Version14. An Eviction does not wait for another commit's mark: see
+// catalog.Preparations.RetryMarked. One goroutine owns an Eviction, and has to call End.
 type Eviction struct {
 	catalog *catalog.Catalog
 	session Session
@@ -116,7 +117,7 @@ func (e *Eviction) Clear(ctx context.Context, victims []state.Desc) error {
 
 func (e *Eviction) reserve(ctx context.Context, victims []state.Desc) error {
 	for _, d := range victims {
-		if err := e.awaitOtherCommit(ctx, d.ID); err != nil {
+		if err := e.checkUnmarked(ctx, d.ID); err != nil {
 			return d.Ref().Named(err)
 		}
 		e.own[d.ID] = e.session.Holds(ctx, d.ID)
@@ -124,12 +125,13 @@ func (e *Eviction) reserve(ctx context.Context, victims []state.Desc) error {
 	return e.vacancy.Clear(ctx, slices.DeleteFunc(slices.Clone(victims), func(d state.Desc) bool { return e.own[d.ID] }))
 }
 
-// awaitOtherCommit waits for a commit that has marked a stream. With force, it abandons that commit.
-func (e *Eviction) awaitOtherCommit(ctx context.Context, id replication.StreamID) error {
+// checkUnmarked returns an error if another commit has marked a stream. With force, it abandons that commit first.
+func (e *Eviction) checkUnmarked(ctx context.Context, id replication.StreamID) error {
 	if d, _ := e.catalog.Snapshot().StreamByID(id); e.force && d.Mark.IsSet() {
-		_ = e.catalog.Preparations.Abandon(ctx, d.Mark.Commit) // if it fails, the wait reports why
+		_ = e.catalog.Preparations.Abandon(ctx, d.Mark.Commit) // if it fails, the wait for the mark reports why
 	}
-	return e.catalog.Preparations.AwaitUnmarked(ctx, id)
+	d, _ := e.catalog.Snapshot().StreamByID(id)
+	return d.CheckUnmarked()
 }
 
 // markings returns the marks to set on the victims (step 2 of Eviction). A stream that FORCE could not claim gets no

@@ -197,6 +197,8 @@ func (t *trial) nameFor(rule string) string {
 	})
 }
 
+func (t *trial) hasRules() bool { return len(t.checks)+len(t.keys) > 0 }
+
 func (t *trial) needsGrace() bool {
 	return slices.ContainsFunc(t.checks, func(c state.Check) bool { return !c.Fenced })
 }

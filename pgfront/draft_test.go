@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication/node"
@@ -177,4 +179,32 @@ func TestDraftKeepsCounterOfDroppedTable(t *testing.T) {
 			"CREATE TABLE u (id serial)", "INSERT INTO u DEFAULT VALUES", "INSERT INTO t DEFAULT VALUES", "COMMIT")
 		eventually(t, conn, "{1,2} 1", "SELECT array_agg(id ORDER BY id)::text || ' ' || (SELECT id FROM u) FROM t")
 	})
+}
+
+// A transaction that revokes its own right to append to a claimed stream must not be committed in part.
+func TestDraftRevokesItsClaim(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		p := servePeople(t, 1, "anna")
+		boss, anna := p.as("walle", 0), p.as("anna", 0)
+		exec(t, boss, "CREATE STREAM s", "ALTER STREAM s OWNER TO anna")
+		exec(t, anna, "CLAIM STREAM s", "BEGIN", "INSERT INTO s VALUES ('x')", "REVOKE INSERT ON s FROM anna")
+		refused(t, anna, "COMMIT", "42501")
+		eventually(t, boss, "true 0", "SELECT has_table_privilege('anna', 's', 'INSERT') || ' ' || count(*) FROM s")
+	})
+}
+
+// A batch must not drop a table that it has copied, whichever statement has run the INSERT.
+func TestBatchDropsWhatItHasCopied(t *testing.T) {
+	for _, copies := range []string{"EXECUTE copies", "EXPLAIN ANALYZE INSERT INTO new SELECT * FROM old"} {
+		runCase(t, copies, func(t *testing.T) {
+			conn := serve(t, 1).connect(0)
+			exec(t, conn, "CREATE TABLE old (n int)", "CREATE TABLE new (n int)", "INSERT INTO old VALUES (1)",
+				"PREPARE copies AS INSERT INTO new SELECT * FROM old")
+			var batch pgconn.Batch
+			batch.ExecParams(copies, nil, nil, nil, nil)
+			batch.ExecParams("DROP TABLE old", nil, nil, nil, nil)
+			_, err := conn.PgConn().ExecBatch(t.Context(), &batch).ReadAll()
+			wantError(t, "the batch", err, "25001")
+		})
+	}
 }

@@ -3,6 +3,7 @@ package pgfront_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -139,6 +140,41 @@ func TestTailRepeatsItsChecks(t *testing.T) {
 				wantFetched(t, anna, 2)
 			} else if got := run(anna, "FETCH 1 FROM c"); !strings.HasPrefix(got, want) {
 				t.Errorf("the tail ends with %q, want %s", got, want)
+			}
+		})
+	}
+}
+
+// A former owner must not set a counter through a node that learns of the new owner only during the call.
+func TestSetvalChecksNewOwner(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		p, boss := serveOwned(t, 3)
+		anna := p.as("anna", 2)
+		exec(t, anna, "SELECT setval('t_id_seq', 5)")
+		heal := p.isolate(2)
+		exec(t, boss, "ALTER TABLE t OWNER TO ben")
+		set := outcomeOf(anna, "SELECT setval('t_id_seq', 1)")
+		synctest.Wait()
+		heal()
+		wantOutcome(t, set, "42501")
+	})
+}
+
+// A tail must not follow a stream under its former name, if its node learns of the rename while the tail is starting.
+func TestTailStartsDuringRename(t *testing.T) {
+	for delay := 500 * time.Millisecond; delay < 6*time.Second; delay += time.Second {
+		runCase(t, delay.String(), func(t *testing.T) {
+			s := serve(t, 3)
+			boss, there := s.connect(0), s.connect(2)
+			exec(t, boss, "CREATE STREAM s (n int)", "CLAIM STREAM s", "INSERT INTO s VALUES (1)")
+			exec(t, there, "TABLE s", "SET statement_timeout = '1min'")
+			s.isolate(2)
+			exec(t, boss, "INSERT INTO s VALUES (2), (3)", "RELEASE STREAM s", "ALTER STREAM s RENAME TO old")
+			tailed := outcomeOf(there, "SELECT n FROM tail('s', 3) LIMIT 1")
+			time.Sleep(delay)
+			s.nodes.Lose(func(replication.Envelope) bool { return false })
+			if code := <-tailed; code == "" {
+				t.Error("the tail returns an entry of the renamed stream")
 			}
 		})
 	}

@@ -105,11 +105,19 @@ func Abandoned() error {
 		Hint:   "Nothing was changed. Repeat it, on another node if walle.nodes shows this one as absent."}
 }
 
-// MarkedError is the outcome of a change that is refused because another commit has marked the stream. The change can
-// be proposed again once the Mark is gone.
+// MarkedError is wrapped by the error for a change that is refused because another commit has marked the stream. The
+// statement can run again once the Mark is gone.
 type MarkedError struct{ Stream replication.StreamID }
 
 func (e *MarkedError) Error() string { return "another commit is changing the stream" }
+
+// CheckUnmarked returns an error that wraps a *MarkedError if a commit has marked d.
+func (d *Desc) CheckUnmarked() error {
+	if !d.Mark.IsSet() {
+		return nil
+	}
+	return &api.Error{Op: "change", Stream: d.ID, Kind: api.KindBusy, Err: &MarkedError{d.ID}, Hint: "Nothing was changed. Try again."}
+}
 
 // Preparations lists the commits that are prepared, the oldest first. The caller must not change the list.
 func (s *Snapshot) Preparations() []Preparation { return s.preparations }
@@ -170,18 +178,18 @@ func publishedBy(c Change) CommitID {
 	return 0
 }
 
-// checkUnmarked returns a *MarkedError if a change has to wait for another commit's mark. The parameter own is the commit
+// checkUnmarked returns an error if a change has to wait for another commit's mark. The parameter own is the commit
 // that the change publishes, or 0.
 func (s *Snapshot) checkUnmarked(c Change, own CommitID) error {
 	if len(s.preparations) == 0 {
 		return nil
 	}
 	if read, _ := s.StreamByID(s.gainsConsumer(c)); read.Mark.Leaving {
-		return &MarkedError{read.ID}
+		return read.CheckUnmarked()
 	}
 	for _, id := range redefinedBy(c) {
 		if d, _ := s.StreamByID(id); d.Mark.IsSet() && d.Mark.Commit != own {
-			return &MarkedError{id}
+			return d.CheckUnmarked()
 		}
 	}
 	return nil

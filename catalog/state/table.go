@@ -72,8 +72,8 @@ func (c Check) NotNullColumn() (column int, ok bool) {
 	if len(c.Condition) != 2 {
 		return 0, false
 	}
-	column = c.Condition[0].Column - entryColumns - 1
-	return column, column >= 0 && slices.Equal(c.Condition, NotNullCondition(column))
+	column, ok = c.Condition[0].ColumnIndex()
+	return column, ok && slices.Equal(c.Condition, NotNullCondition(column))
 }
 
 // ChangedAt returns when a column was last redefined or a check or a key added, in µs since 1970; 0 if never.

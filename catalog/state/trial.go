@@ -113,6 +113,17 @@ func (d *Desc) withDroppedTrial(t TableChange) TableChange {
 	return t
 }
 
+// CheckTrial returns an error if the table would exceed a limit once the commit is published. The dropped trial rules
+// then count beside the real ones. Finding that out only at the end would leave the trial rules behind for nothing.
+func (t DraftTable) CheckTrial(checks []Check, keys []UniqueKey) error {
+	d := *t.Before
+	d.setMark(1, false)
+	if err := d.addTrial(Marking{Checks: checks, Keys: keys}, 0); err != nil {
+		return d.Ref().Named(err)
+	}
+	return d.Ref().Named(d.withDroppedTrial(TableChange{Schema: t.After.Schema}).Schema.Check())
+}
+
 // TrialEnforced makes sequencers enforce the trial rules of a commit: its trial checks become Fenced, and its trial
 // keys stop Building.
 type TrialEnforced struct{ Commit CommitID }

@@ -55,7 +55,7 @@ func (p *Permit) includeDraft(view *state.Snapshot) {
 	if p.draft = view.Draft(); p.draft == nil {
 		return
 	}
-	if base := p.node.catalog.Snapshot(); base.Version() == view.Version() && p.checkIn(view) == nil {
+	if base := p.node.catalog.Snapshot(); base.Version() == view.Version() && p.CheckIn(view) == nil {
 		p.seen = base.Rights()
 	}
 }
@@ -109,14 +109,15 @@ func (p *Permit) Check() error {
 	if view, conflict := p.draft.On(snapshot); conflict == nil {
 		snapshot = view
 	}
-	err := p.checkIn(snapshot)
+	err := p.CheckIn(snapshot)
 	if err == nil {
 		p.seen = now
 	}
 	return err
 }
 
-func (p *Permit) checkIn(snapshot *state.Snapshot) error {
+// CheckIn is like Check, but uses the given snapshot, which may be the view of a transaction.
+func (p *Permit) CheckIn(snapshot *state.Snapshot) error {
 	a, err := ActAs(snapshot.Rights(), p.user, p.role)
 	d, _ := snapshot.StreamByID(p.stream)
 	if err == nil && d.Consumer != nil {

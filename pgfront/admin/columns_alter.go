@@ -95,7 +95,7 @@ const overtakenMax = 100
 func (a columnActions) commitAlone(ctx context.Context) error {
 	s := a.session
 	for range overtakenMax {
-		draft := commit.NewDraft(s.Cluster().Catalog)
+		draft := commit.NewDraft(s.Cluster().Catalog, s.SignedIn())
 		draft.Role = s.Role()
 		err := a.addTo(ctx, draft, func(t *rowTest) error {
 			testLater := func(ctx context.Context, d state.Desc, _ commit.Rules) error { return t.run(ctx, d) }

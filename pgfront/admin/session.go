@@ -40,6 +40,8 @@ type Session interface {
 	// Role is the role in whose name the session acts, and SessionUser is the role that it would have without SET ROLE.
 	Role() rights.OID
 	SessionUser() rights.OID
+	// SignedIn is the role that has logged in. Unlike SessionUser, no statement can change it.
+	SignedIn() rights.OID
 
 	// StreamName checks that a name is in the schema of streams, and returns its last part.
 	StreamName(sql.Statement, sql.Name) (string, error)

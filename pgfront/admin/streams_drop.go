@@ -78,11 +78,12 @@ func lostWith(known *state.Snapshot, d state.Desc, cascade bool) ([]state.Desc, 
 	return slices.AppendSeq([]state.Desc{d}, known.ConsumersOf(d.ID)), nil
 }
 
-// dropOwned drops one stream or consumer for DROP OWNED, unless it has been dropped or renamed in the meantime.
+// dropOwned drops one stream or consumer for DROP OWNED, unless it has been dropped, renamed or given away
+// in the meantime.
 func (e *eviction) dropOwned(ctx context.Context, owned rights.Stream, cascade bool) error {
 	req := catalog.DropRequest{Ref: state.Ref{Name: owned.Name, Consumer: owned.Consumer}, IfExists: true, Cascade: cascade}
 	_, err := e.drop(ctx, req, func(d state.Desc) ([]state.Desc, error) {
-		if d.ID != owned.ID {
+		if d.ID != owned.ID || d.Access.Owner != owned.Owner {
 			return nil, req.ErrorOf("drop", engine.KindNoStream)
 		}
 		return lostWith(e.session.Snapshot(), d, cascade)

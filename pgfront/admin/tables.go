@@ -56,7 +56,7 @@ func limitedFor(s Session, stmt *sql.AlterStream) Session {
 func DropTable(ctx context.Context, s Session, stmt *sql.DropTable) error {
 	s = tablesOnly{s, "DROP"}
 	var found []sql.Name
-	var consumers []state.Desc
+	var tables, consumers []state.Desc
 	for _, name := range stmt.Tables {
 		d, err := s.FindStream(ctx, stmt, name, 0)
 		switch {
@@ -72,7 +72,7 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable) error {
 			return err
 		}
 		if !slices.ContainsFunc(found, func(n sql.Name) bool { return n.Name == name.Name }) {
-			found = append(found, name)
+			found, tables = append(found, name), append(tables, d)
 		}
 		consumers = slices.AppendSeq(consumers, s.Snapshot().ConsumersOf(d.ID))
 		if len(consumers) > 0 && !stmt.Cascade {
@@ -83,7 +83,7 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable) error {
 	leaders := newEviction(s, stmt.Force)
 	defer leaders.End(ctx)
 	if s.Draft() == nil { // in a transaction, the commit ends the claims instead
-		if err := leaders.clear(ctx, consumers); err != nil {
+		if err := leaders.clear(ctx, append(tables, consumers...)); err != nil {
 			return err
 		}
 	}

@@ -59,6 +59,7 @@ type Differences []Difference
 // Compare returns the differences between a statement and d, which is in the snapshot. For a consumer, the caller has
 // checked that the statement and d read the same stream, with the same WHERE clause and the same option "due".
 func Compare(stated Stated, snapshot *state.Snapshot, d state.Desc) Differences {
+	d.Schema, d.Mark = d.SchemaWithoutTrial(), state.Mark{} // the commit that has added trial rules may still fail
 	c := comparison{stated: stated, snapshot: snapshot, desc: d, present: presentOf(snapshot, d), follows: snapshot.Inherited(d)}
 	c.compareColumns()
 	c.compareOptions()

@@ -26,6 +26,7 @@ func (s adminSession) User() string                             { return s.user 
 func (s adminSession) Service() string                          { return s.settings.Get(settings.Service) }
 func (s adminSession) Role() rights.OID                         { return s.access.Role() }
 func (s adminSession) SessionUser() rights.OID                  { return s.access.SessionUser }
+func (s adminSession) SignedIn() rights.OID                     { return s.access.SignedIn }
 func (s adminSession) Sees(d *state.Desc) bool                  { return s.access.Sees(d) }
 func (s adminSession) MustOwn(d state.Desc) error               { return s.access.MustOwn(d) }
 func (s adminSession) MayCreate() (rights.OID, error)           { return s.access.MayCreate() }

@@ -82,7 +82,7 @@ type Config struct {
 
 func (c *Config) complete() error {
 	if c.Catalog == nil || c.Remote == nil || c.Quotas == nil || c.Engine == nil || c.Archive == nil || c.Peers == nil || c.Node == "" || c.Version == "" {
-		return errors.New("pgfront: Catalog, Remote, Quotas, Engine, Peers, Node and Version are required")
+		return errors.New("pgfront: Catalog, Remote, Quotas, Engine, Archive, Peers, Node and Version are required")
 	}
 	if c.Database == "" {
 		c.Database = "walle"

@@ -115,8 +115,7 @@ func takenNames(stmt sql.Statement) []sql.Name {
 }
 
 func newDraft(s *Session) *draft {
-	d := &draft{Draft: commit.NewDraft(s.node.cfg.Catalog), session: s, outcome: "rolled back"}
-	d.User = s.access.SignedIn
+	d := &draft{Draft: commit.NewDraft(s.node.cfg.Catalog, s.access.SignedIn), session: s, outcome: "rolled back"}
 	if s.tx.group.Empty() {
 		d.statements = []draftedStatement{}
 	}
@@ -190,7 +189,8 @@ type quietSession struct{ admin.Session }
 
 func (quietSession) Notice(string, *pgerror.Error) {}
 
-const messageOvertaken = "could not serialize access due to concurrent DDL"
+// errOvertaken is the cause of the errors that explainOvertaken makes.
+var errOvertaken = errors.New("the transaction was overtaken")
 
 func explainOvertaken(err error) error {
 	overtaken, ok := errors.AsType[*catalog.OvertakenError](err)
@@ -203,7 +203,12 @@ func explainOvertaken(err error) error {
 	} else if ok {
 		detail = "Another transaction has changed relation \"" + conflict.Table + "\", or has taken one of its names."
 	}
-	return pgerror.Newf(pgerrcode.SerializationFailure, messageOvertaken).
+	message := "could not serialize access due to concurrent DDL"
+	if errors.Is(overtaken.Cause, state.ErrAbandoned) {
+		message = "the commit was interrupted while it validated new constraints"
+		detail = "Other nodes could not reach this one for a while, or another session has used FORCE on one of its tables."
+	}
+	return pgerror.Newf(pgerrcode.SerializationFailure, "%s", message).WithCause(errOvertaken).
 		WithDetail("%s", detail).WithHint("Nothing was changed. Repeat the transaction.")
 }
 

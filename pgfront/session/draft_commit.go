@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -28,6 +29,7 @@ func (d *draft) commit(ctx context.Context) (engine.AppendResult, error) {
 		if err := d.prepare(ctx); err != nil {
 			return err
 		}
+		rows.isBehind = s.shared.sequencer != nil && s.shared.sequencer.Failed()
 		done, err = admin.Commit(ctx, adminSession{s}, rows)
 		return err
 	})
@@ -74,7 +76,7 @@ func (d *draft) prepare(ctx context.Context) error {
 		if c.Announced == c.Last+1 {
 			set.Value, set.Called = c.Announced, false
 		}
-		if _, err := d.Add(ctx, set); err != nil {
+		if _, err := d.Add(set); err != nil {
 			return err
 		}
 	}
@@ -90,7 +92,8 @@ func (g *Group) wholeTrial() *Group {
 
 // draftRows implements commit.Rows for a transaction.
 type draftRows struct {
-	draft *draft
+	draft    *draft
+	isBehind bool // an append that the client has pipelined before the transaction has failed
 
 	// The method Append sets the following fields.
 	filled   int    // the number of rows for the new tables
@@ -100,6 +103,12 @@ type draftRows struct {
 }
 
 func (r *draftRows) Fills(id replication.StreamID) bool { return r.draft.session.tx.rowsOf(id) != nil }
+
+func (r *draftRows) Resume() {
+	if series := r.draft.session.shared.sequencer; series != nil && !r.isBehind {
+		series.Resume()
+	}
+}
 
 // fillsAtOnce is how many new tables a commit fills at a time. Each table has to choose its sequencer first, which
 // takes several round trips and syncs.
@@ -115,7 +124,7 @@ func (r *draftRows) Fill(ctx context.Context, tables []state.DraftTable, nameles
 		}
 		var failed error
 		for _, fill := range running {
-			if err := r.awaitFill(ctx, fill); err != nil && (failed == nil || isBehind(failed)) {
+			if err := r.awaitFill(ctx, fill); err != nil && (failed == nil || errors.Is(failed, sequencer.ErrBehind)) {
 				failed = err
 			}
 		}
@@ -147,7 +156,8 @@ func (r *draftRows) awaitFill(ctx context.Context, fill submission) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	}
-	return errUndecided(fill.group.desc())
+	return &engine.Error{Op: "append", Stream: fill.group.desc().ID, Name: fill.group.desc().Name, Kind: engine.KindNoQuorum,
+		Detail: "The new table's replicas did not confirm its rows in time.", Hint: hintSharedNoQuorum}
 }
 
 // redirect points a group at the table that the commit has created or changed. The commit has already checked the
@@ -167,7 +177,9 @@ func (r *draftRows) Try(ctx context.Context) (*state.Desc, error) {
 		return nil, nil
 	}
 	if g.shared == nil {
-		return g.desc(), cmp.Or(g.claim.Err(), g.claim.checkStored(&engine.AppendRequest{First: g.first}))
+		// The append follows the publication, so it needs the privilege that the role has with the draft's changes.
+		permitted := cmp.Or(g.claim.Capped(), g.claim.permit.CheckIn(d.Snapshot()))
+		return g.desc(), cmp.Or(g.claim.Err(), permitted, g.claim.checkStored(&engine.AppendRequest{First: g.first}))
 	}
 	trial := g.wholeTrial()
 	if t, changed := d.Changes().Table(g.desc().ID); changed && t.Before.Schema != nil {

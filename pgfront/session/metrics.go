@@ -24,7 +24,7 @@ func countAppend(m *Meter, stream string, r engine.AppendResult) {
 }
 
 // countSharedAppend is countAppend for a shared stream. Rows that ON CONFLICT has skipped do not count.
-func countSharedAppend(m *Meter, req sequencer.Request, r sequencer.Result, took time.Duration) {
+func countSharedAppend(m *Meter, stream string, req sequencer.Request, r sequencer.Result, took time.Duration) {
 	if r.Err != nil || req.DryRun {
 		countFailedAppend(m.node, r.Err)
 		return
@@ -35,7 +35,7 @@ func countSharedAppend(m *Meter, req sequencer.Request, r sequencer.Result, took
 			entries, bytes = entries+1, bytes+len(row)
 		}
 	}
-	m.appended(req.Name, entries, bytes, took)
+	m.appended(stream, entries, bytes, took)
 }
 
 // countFailedAppend counts an append that has ended with err, unless err is nil or a cancellation.

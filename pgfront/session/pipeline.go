@@ -4,13 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/failure"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
-	"github.com/walle-log/walle/query/pgerror"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -106,7 +103,7 @@ func (p *Pipeline) MayGiveID(g *Group) error {
 	if p.diverged == nil || !slices.Contains(p.diverged, g.desc().ID) {
 		return nil
 	}
-	return pgerror.Newf(pgerrcode.SerializationFailure, "an earlier append of this pipeline has failed").
+	return errBehind().
 		WithDetail("Stream \"%s\" has other data at its entry_id, or has trimmed that entry, so this row may follow a gap.", g.desc().Name).
 		WithHint(failure.NothingAppended + "Read all answers and the new entries, then decide what to append.")
 }

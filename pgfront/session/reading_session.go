@@ -36,7 +36,8 @@ func NewStreamRelation(s *Session, desc state.Desc) *StreamRelation {
 // mayRead implements query.Env.MayRead. It checks every read, including those of a tail or a page, which pin no
 // stream.
 func (s *Session) mayRead(rel relation.Relation) error {
-	if _, inserts := s.tx.latest.(*sql.Insert); inserts || s.InAnyBlock() {
+	// Any statement but a SELECT may be an INSERT, or may run one, as EXECUTE and EXPLAIN ANALYZE do.
+	if _, selects := s.tx.latest.(*sql.Select); !selects || s.InAnyBlock() {
 		s.noteRead(rel.Desc().OID)
 	}
 	if r, ok := rel.(*StreamRelation); ok {

@@ -1,10 +1,6 @@
 package session
 
-import (
-	"errors"
-
-	"github.com/walle-log/walle/query/pgerror"
-)
+import "errors"
 
 // Programs that start side by side send the same script, which creates tables if they are missing and inserts their
 // first rows. All but one of these transactions lose the race: they are "overtaken". If a transaction has arrived in
@@ -46,8 +42,7 @@ func (s Driver) ForbidRestart() { s.batch.restart = nil }
 // restarts at most maxRepetitions times.
 func (s Driver) Restart(err error) (statement int, ok bool) {
 	p := s.batch.restart
-	told, _ := errors.AsType[*pgerror.Error](err)
-	if p == nil || told == nil || told.Message != messageOvertaken {
+	if p == nil || !errors.Is(err, errOvertaken) {
 		return 0, false
 	}
 	if *p != s.restartPointAt(p.statement, p.output) || s.batch.restarts == maxRepetitions {

@@ -175,7 +175,7 @@ func (all *SharedStreams) start(ctx context.Context, g *Group, req sequencer.Req
 		if r.Err == nil && r.Unchecked {
 			r = sequencer.Result{AppendResult: engine.AppendResult{Err: errUncheckedVersions(&to.desc, req, r)}}
 		}
-		countSharedAppend(&s.meter, req, r, took)
+		countSharedAppend(&s.meter, to.desc.Name, req, r, took)
 		if r.Err != nil {
 			r.Err = s.node.explainShared(&to.desc, rules, r.Err)
 		} else if r.Last != 0 && !req.DryRun {

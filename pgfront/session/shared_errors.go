@@ -39,7 +39,7 @@ func (n *Node) explainShared(desc *state.Desc, rules []rowRule, err error) error
 		return errVersion(desc, engine.KindOf(err), refused, counted)
 	}
 	if errors.Is(err, sequencer.ErrBehind) {
-		return pgerror.Newf(pgerrcode.SerializationFailure, messageBehind).
+		return errBehind().WithCause(sequencer.ErrBehind).
 			WithDetail("The session's appends to stream \"%s\" keep their order.", desc.Name).
 			WithHint(failure.NothingAppended + "Handle the earlier error, then send this append again.")
 	}
@@ -66,12 +66,9 @@ func (n *Node) explainShared(desc *state.Desc, rules []rowRule, err error) error
 	return &told
 }
 
-const messageBehind = "an earlier append of this pipeline has failed"
-
-// isBehind reports whether an error from explainShared is merely the consequence of another append's failure.
-func isBehind(err error) bool {
-	told, ok := errors.AsType[*pgerror.Error](err)
-	return ok && told.Message == messageBehind
+// errBehind returns the base error for an append that fails only because an earlier one has. Callers add the details.
+func errBehind() *pgerror.Error {
+	return pgerror.Newf(pgerrcode.SerializationFailure, "an earlier append of this pipeline has failed")
 }
 
 // ExplainSequencer is like explainShared, but for a request that is not the transaction's group.

@@ -82,27 +82,32 @@ func (t *Transaction) Depth() int { return len(t.savepoints) }
 
 // AddRow adds a row to a group, if there is memory for it.
 func (s *Session) AddRow(g *Group, payload []byte) error {
+	var err error
+	if d := s.tx.draft; d != nil && IsNew(g.desc()) {
+		err = d.tables.count(s.account, payload)
+	} else {
+		err = s.countRow(g, payload)
+	}
+	if err != nil {
+		return explainKept(err)
+	}
 	if g == &s.tx.group {
-		if err := s.countRow(payload); err != nil {
-			return explainKept(err)
-		}
 		s.batch.complete = false
 		if err := s.tx.draft.checkNulls(g, payload); err != nil {
 			return err
-		}
-	} else if d := s.tx.draft; d != nil {
-		if err := d.tables.count(s.account, payload); err != nil {
-			return explainKept(err)
 		}
 	}
 	return g.add(payload)
 }
 
-// countRow returns an error if the transaction's group may not keep another row. The rows of a block stay in memory for as
-// long as the client likes, so the heap must have room for them.
-func (s *Session) countRow(payload []byte) error {
+// countRow returns an error if g may not keep another row. g is the transaction's group, or a spare one (see OpenSpare).
+// The rows of a block stay in memory for as long as the client likes, so the heap must have room for them.
+func (s *Session) countRow(g *Group, payload []byte) error {
 	const blockStep, borrowStep, quotaStep = 32 << 10, 64 << 10, 1 << 20
-	before := int64(s.tx.group.bytes + RowOverhead*s.tx.group.Len())
+	before := int64(g.bytes + RowOverhead*g.Len())
+	if own := &s.tx.group; g != own {
+		before += int64(own.bytes + RowOverhead*own.Len())
+	}
 	size := before + int64(len(payload)+RowOverhead)
 	crosses := func(step int64) bool { return before/step != size/step }
 	if !crosses(blockStep) {

@@ -130,6 +130,10 @@ func within(ctx context.Context, d state.Desc, call func(context.Context) error)
 func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
 	checked := m.checked
 	m.checked = 0
+	return m.consumers().Catalog.Preparations.RetryMarked(ctx, nil, func() error { return m.create(ctx, c, checked) })
+}
+
+func (m *Manager) create(ctx context.Context, c logical.CreateSlot, checked replication.StreamID) error {
 	now, actor, err := m.fresh(ctx)
 	if err == nil {
 		err = errors.Join(logical.CheckSlotName(c.Slot), logical.CheckPlugin(c.Plugin))

@@ -39,6 +39,8 @@ type Error struct {
 	Facts string
 	// Routine is the name of the PostgreSQL function that raises this error. It is set only where drivers rely on it.
 	Routine string
+
+	cause error // see WithCause
 }
 
 func (e *Error) Error() string { return e.Code + ": " + e.Message }
@@ -67,6 +69,14 @@ func (e *Error) WithHint(format string, args ...any) *Error {
 	e.Hint = fmt.Sprintf(format, args...)
 	return e
 }
+
+// WithCause lets errors.Is recognize the error by a sentinel. The client does not see the cause.
+func (e *Error) WithCause(sentinel error) *Error {
+	e.cause = sentinel
+	return e
+}
+
+func (e *Error) Unwrap() error { return e.cause }
 
 // Printable returns a copy with control characters escaped. Clients print errors as they are, and an error may quote
 // names or entries that another role has written.

@@ -64,7 +64,7 @@ func tableRequest(name string) state.CreateRequest {
 // emptyMigrator has no changes yet.
 func (s *scene) emptyMigrator(name string, node int) *migrator {
 	m := &migrator{session: s.on(node), name: name}
-	m.draft = commit.NewDraft(m.catalog)
+	m.draft = commit.NewDraft(m.catalog, 0)
 	m.draft.Role = rights.Bootstrap
 	m.ctx, m.cancel = context.WithTimeout(m.process.serving, 3*healing) // or a mark that stays would hang the test
 	s.Cleanup(m.cancel)
@@ -88,13 +88,15 @@ func (s *scene) newMigrator(name string, node int, withRole bool) *migrator {
 	}
 	_, err := st.Drop(ctx, catalog.DropRequest{Ref: state.Ref{Name: "old_" + name}, Cascade: true})
 	s.must(err)
-	_, err = st.RedefineColumns(ctx, "items", nil, func(schema *state.Schema) error {
-		schema.Columns = append(schema.Columns, state.Column{Name: name, Tag: 1})
-		schema.Keys = append(schema.Keys, state.UniqueKey{Name: name + "_key", Columns: []int{1}})
-		schema.Checks = append(schema.Checks, state.Check{Name: name + "_check", Condition: state.Expression{{Text: "(true)"}}})
-		return nil
-	})
-	s.must(err)
+	s.must(m.catalog.Preparations.RetryMarked(ctx, nil, func() error {
+		_, err := st.RedefineColumns(ctx, "items", nil, func(schema *state.Schema) error {
+			schema.Columns = append(schema.Columns, state.Column{Name: name, Tag: 1})
+			schema.Keys = append(schema.Keys, state.UniqueKey{Name: name + "_key", Columns: []int{1}})
+			schema.Checks = append(schema.Checks, state.Check{Name: name + "_check", Condition: state.Expression{{Text: "(true)"}}})
+			return nil
+		})
+		return err
+	}))
 	return m
 }
 
@@ -121,6 +123,8 @@ func (m *migrator) enter(step commitStep) {
 }
 
 func (m *migrator) Fills(replication.StreamID) bool { return true }
+
+func (m *migrator) Resume() {} // each append has a session of its own
 
 func (m *migrator) Fill(ctx context.Context, _ []state.DraftTable, nameless []state.Desc) error {
 	for _, table := range nameless {
@@ -583,7 +587,7 @@ func TestRemovalInShortPartition(t *testing.T) {
 func (s *session) remove(ctx context.Context, renames bool) error {
 	e := commit.NewEviction(s.catalog, s, false)
 	defer e.End(ctx)
-	return e.Remove(ctx, commit.Removal{
+	removal := commit.Removal{
 		Name:    streamS,
 		Victims: func(d state.Desc) ([]state.Desc, error) { return []state.Desc{d}, nil },
 		Publish: func(guard catalog.Guard, id state.CommitID) (err error) {
@@ -594,5 +598,6 @@ func (s *session) remove(ctx context.Context, renames bool) error {
 			}
 			return err
 		},
-	})
+	}
+	return s.catalog.Preparations.RetryMarked(ctx, nil, func() error { return e.Remove(ctx, removal) })
 }

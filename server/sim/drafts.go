@@ -28,12 +28,20 @@ func (w *world) drafts(number int) bool {
 
 // transact makes a change, directly or in a transaction. It returns the stream as the catalog has it afterwards.
 func (w *world) transact(ctx context.Context, s *session, number int, change func(*catalog.Statements) (state.Desc, error)) (state.Desc, error) {
-	if !w.drafts(number) {
-		return change(s.catalog.Statements)
+	var d state.Desc
+	var draft *commit.Draft
+	err := s.catalog.Preparations.RetryMarked(ctx, nil, func() (err error) {
+		st := s.catalog.Statements
+		if w.drafts(number) {
+			draft = commit.NewDraft(s.catalog, 0)
+			draft.Role, st = rights.Bootstrap, draft.Statements
+		}
+		d, err = change(st)
+		return err
+	})
+	if draft == nil {
+		return d, err
 	}
-	draft := commit.NewDraft(s.catalog)
-	draft.Role = rights.Bootstrap
-	d, err := change(draft.Statements)
 	if err == nil && !draft.Changes().IsEmpty() {
 		time.Sleep(about(w.chance(forDrafts, uint64(number)), w.weights.think))
 		var done commit.Result

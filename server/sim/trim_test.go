@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -104,7 +105,8 @@ func TestMissedOutcomeOfDraft(t *testing.T) {
 	with.shared, with.save, with.keep = true, 1, 1
 	stageScene(t, with, func(s *scene) {
 		s.elapse(time.Second)
-		draft, committed := catalog.NewDraft(s.on(3).catalog), make(chan error, 1)
+		draft, committed := catalog.NewDraft(s.on(3).catalog, 0), make(chan error, 1)
+		draft.Role = rights.Bootstrap
 		_, _, err := draft.Statements.CreateStream(s.Context(), tableRequest("a"))
 		s.must(err)
 		before := s.tail(1, replication.SystemStream)

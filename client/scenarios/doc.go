@@ -1,5 +1,5 @@
 // Package scenarios tests that the clients for Go, Python and TypeScript behave alike, and runs their READMEs and
-// the examples orders and ledger. The tests need the installed packages, in the directory $WALLE_PACKAGES:
+// the examples orders, ledger and java. Most tests need the installed packages, in the directory $WALLE_PACKAGES:
 //
 //	.ci/run packages scenarios
 //

@@ -1,13 +1,13 @@
 package scenarios
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -32,13 +32,7 @@ func TestLedger_Slow(t *testing.T) {
 	b.open()
 	b.open()
 
-	t.Log("a repeated request gets its first answer")
-	uncovered := payment{"early", 1, "anna", "ben", 5}
-	b.submit(uncovered, http.StatusPaymentRequired)
-	b.submit(payment{"funds", 1, "bank", "anna", 1e9}, http.StatusOK)
-	b.submit(payment{"funds", 1, "bank", "anna", 7}, http.StatusConflict)
-	b.submit(payment{"funds", 2, "ben", "anna", -7}, http.StatusBadRequest)
-	b.submit(uncovered, http.StatusPaymentRequired)
+	uncovered := b.fund()
 
 	// The proxy withholds the answer to the INSERT that has the marker, so the leader never learns that it has succeeded.
 	for _, marker := range []string{`"cents"`, `"balances"`} {
@@ -60,11 +54,7 @@ func TestLedger_Slow(t *testing.T) {
 		b.outrun()
 	}
 	b.must(paused.Signal(syscall.SIGCONT))
-	for _, body := range []any{nil, payment{"stale", 1, "bank", "nobody", 1}} {
-		if status, answer := paused.request(body, patience); status != http.StatusServiceUnavailable {
-			t.Fatalf("the former leader answers %v with %d %s", body, status, answer)
-		}
-	}
+	b.refuses(paused)
 	paused.expect("overtaken by a trim")
 	for _, other := range b.instances {
 		if other != paused {
@@ -132,7 +122,9 @@ type bank struct {
 
 type instance struct {
 	*program
-	url string
+	url     string
+	network *network
+	encode  func(payment) string
 }
 
 func (b *bank) open() *instance {
@@ -140,8 +132,16 @@ func (b *bank) open() *instance {
 	b.must(err)
 	cmd := b.command(filepath.Join(b.packages, "python3"), source, "0")
 	cmd.Env = append(cmd.Env, "CLUSTER_URL="+b.network.url, "SNAPSHOT_EVERY=10")
+	return b.add(cmd, func(p payment) string {
+		text, _ := json.Marshal(p) // a payment has only strings and numbers
+		return string(text)
+	})
+}
+
+// add starts an instance, which takes payments in the format of encode.
+func (b *bank) add(cmd *exec.Cmd, encode func(payment) string) *instance {
 	p := b.launch(cmd)
-	i := &instance{p, "http://127.0.0.1:" + p.expect("listening on port")[0]}
+	i := &instance{p, "http://127.0.0.1:" + p.expect("listening on port")[0], b.network, encode}
 	b.instances = append(b.instances, i)
 	return i
 }
@@ -166,8 +166,7 @@ func (i *instance) request(body any, timeout time.Duration) (status int, answer 
 	if body == nil {
 		response, err = client.Get(i.url)
 	} else {
-		text, _ := json.Marshal(body) // a payment has only strings and numbers
-		response, err = client.Post(i.url, "application/json", bytes.NewReader(text))
+		response, err = client.Post(i.url, "text/plain", strings.NewReader(i.encode(body.(payment))))
 	}
 	if err != nil {
 		return 0, nil
@@ -200,6 +199,28 @@ func (b *bank) leader() *instance {
 		b.Fatalf("the balances are %d %s, want %v", status, answer, b.want)
 	}
 	return leader
+}
+
+// refuses fails unless the instance neither shows balances nor takes a payment.
+func (b *bank) refuses(i *instance) {
+	b.Helper()
+	for _, body := range []any{nil, payment{"stale", 1, "bank", "stale", 1}} {
+		if status, answer := i.request(body, patience); status != http.StatusServiceUnavailable {
+			b.Fatalf("an instance that does not lead answers %v with %d %s", body, status, answer)
+		}
+	}
+}
+
+// fund gives anna the money for the tellers, and fails unless a repeated request gets its first answer. It returns a
+// payment that was refused.
+func (b *bank) fund() payment {
+	uncovered := payment{"early", 1, "anna", "ben", 5}
+	b.submit(uncovered, http.StatusPaymentRequired)
+	b.submit(payment{"funds", 1, "bank", "anna", 1e9}, http.StatusOK)
+	b.submit(payment{"funds", 1, "bank", "anna", 7}, http.StatusConflict)
+	b.submit(payment{"funds", 2, "ben", "anna", -7}, http.StatusBadRequest)
+	b.submit(uncovered, http.StatusPaymentRequired)
+	return uncovered
 }
 
 func (b *bank) submit(p payment, want int) {

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"encoding/gob"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,18 +24,18 @@ import (
 // and never a duplicate.
 //
 // The zero value is an empty table for 100,000 requests.
-type Requests[R any] struct{ table requestTable[R] }
-
-// requestTable is a stored format. It includes the limit: instances with different limits would refuse different ids.
-type requestTable[R any] struct {
-	Limit     int                `json:"limit"`
-	Forgotten uuid.UUID          `json:"forgotten"` // the greatest id that was evicted
-	Results   []requestResult[R] `json:"results"`   // in the order of their ids, so most are added at the end
+type Requests[R any] struct {
+	limit     int
+	forgotten uuid.UUID // the greatest id that was evicted
+	results   resultList[R]
 }
 
-type requestResult[R any] struct {
-	ID     uuid.UUID `json:"id"`
-	Result R         `json:"result"`
+// requestTable is the stored format of Requests. It includes the limit: instances with different limits would refuse
+// different ids.
+type requestTable[R any] struct {
+	Limit     int                `json:"limit"`
+	Forgotten uuid.UUID          `json:"forgotten"`
+	Results   []requestResult[R] `json:"results"` // in the order of their ids
 }
 
 const (
@@ -63,57 +65,57 @@ func isRefusedRequest(err error) bool {
 // arrive during the longest series of retries. All instances must set it at the same entry, so call it only from a
 // command, or with a constant that no version changes when you make the empty state. A snapshot brings its own limit.
 func (r *Requests[R]) SetLimit(limit int) {
-	r.table.Limit = max(limit, 1)
+	r.limit = max(limit, 1)
 	r.evict()
 }
 
 // Do returns the remembered result if the request has run before. For a new request, Do calls run and remembers the
 // result. Pass [Command.Time] as the parameter at.
 func (r *Requests[R]) Do(id uuid.UUID, at time.Time, run func() R) (result R, err error) {
-	t := &r.table
-	i, known := t.search(id)
+	result, known := r.results.find(id)
 	made := time.UnixMilli(int64(binary.BigEndian.Uint64(id[:]) >> 16)).UTC()
 	switch {
 	case known:
-		return t.Results[i].Result, nil
+		return result, nil
 	case id[6]>>4 != 7:
 		return result, fmt.Errorf("%w: %v is no UUIDv7", ErrRequestID, id)
-	case id.Compare(t.Forgotten) <= 0:
+	case id.Compare(r.forgotten) <= 0:
 		return result, fmt.Errorf("%w: its id %v is from %v", ErrRequestExpired, id, made)
 	case made.Sub(at) > maxRequestLead:
 		return result, fmt.Errorf("%w: %v is from %v, which is in the future", ErrRequestID, id, made)
 	}
 	result = run()
-	// Search again, because run may have changed the table, with SetLimit or with requests of its own.
-	if i, known = t.search(id); !known && id.Compare(t.Forgotten) > 0 {
-		t.Results = slices.Insert(t.Results, i, requestResult[R]{id, result})
+	if id.Compare(r.forgotten) > 0 { // run may have changed the table, with SetLimit or with requests of its own
+		r.results.add(id, result)
 		r.evict()
 	}
 	return result, nil
 }
 
-func (t *requestTable[R]) search(id uuid.UUID) (index int, found bool) {
-	return slices.BinarySearchFunc(t.Results, id, func(r requestResult[R], id uuid.UUID) int { return r.ID.Compare(id) })
-}
-
 func (r *Requests[R]) evict() {
-	t := &r.table
-	t.Limit = cmp.Or(t.Limit, defaultRequestLimit)
-	if excess := len(t.Results) - t.Limit; excess > 0 {
-		t.Forgotten = t.Results[excess-1].ID
-		clear(t.Results[:excess])
-		t.Results = t.Results[excess:]
+	r.limit = cmp.Or(r.limit, defaultRequestLimit)
+	for r.results.size > r.limit {
+		r.forgotten = r.results.removeFirst()
 	}
 }
 
 // Clone returns a copy for State.Snapshot. The results are copied as by an assignment.
 func (r Requests[R]) Clone() Requests[R] {
-	r.table.Results = slices.Clone(r.table.Results)
+	r.results = r.results.clone()
 	return r
 }
 
+func (r Requests[R]) table() requestTable[R] {
+	return requestTable[R]{r.limit, r.forgotten, r.results.all()}
+}
+
 // MarshalJSON encodes the table with its limit.
-func (r Requests[R]) MarshalJSON() ([]byte, error) { return json.Marshal(r.table) }
+func (r Requests[R]) MarshalJSON() ([]byte, error) { return json.Marshal(r.table()) }
+
+// MarshalJSONTo is like MarshalJSON. encoding/json prefers it, and then need not copy and check the text again.
+func (r Requests[R]) MarshalJSONTo(out *jsontext.Encoder) error {
+	return jsonv2.MarshalEncode(out, r.table(), json.DefaultOptionsV1())
+}
 
 // UnmarshalJSON replaces the table.
 func (r *Requests[R]) UnmarshalJSON(data []byte) error {
@@ -123,7 +125,7 @@ func (r *Requests[R]) UnmarshalJSON(data []byte) error {
 // MarshalBinary encodes the table with its limit, in the format of encoding/gob.
 func (r Requests[R]) MarshalBinary() ([]byte, error) {
 	var data bytes.Buffer
-	err := gob.NewEncoder(&data).Encode(r.table)
+	err := gob.NewEncoder(&data).Encode(r.table())
 	return data.Bytes(), err
 }
 
@@ -140,6 +142,6 @@ func (r *Requests[R]) replace(decode func(any) error) error {
 	if t.Limit < 0 || !slices.IsSortedFunc(t.Results, func(a, b requestResult[R]) int { return a.ID.Compare(b.ID) }) {
 		return errors.New("the table of requests is damaged")
 	}
-	r.table = t
+	*r = Requests[R]{t.Limit, t.Forgotten, newResultList(t.Results)}
 	return nil
 }

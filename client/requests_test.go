@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 	"uuid"
@@ -142,5 +143,58 @@ func TestRequestChangesTable(t *testing.T) {
 				t.Errorf("with a limit of %d, request %d has run %d times", limit, second, n)
 			}
 		}
+	}
+}
+
+// TestRequestsOutOfOrder fails if a large table differs from a sorted slice, while the callers' clocks are far apart.
+func TestRequestsOutOfOrder(t *testing.T) {
+	const limit = 2000
+	var r client.Requests[uuid.UUID]
+	r.SetLimit(limit)
+	var kept []uuid.UUID
+	var forgotten uuid.UUID
+	random := rand.New(rand.NewPCG(3, 4))
+	for step := range 30_000 {
+		id, ran := idAt(time.Duration(step/2-random.IntN(2)*random.IntN(3000))*time.Millisecond), false
+		result, err := r.Do(id, noon.Add(time.Hour), func() uuid.UUID { ran = true; return id })
+		i, known := slices.BinarySearchFunc(kept, id, uuid.UUID.Compare)
+		expired := id.Compare(forgotten) <= 0
+		if ran != (!known && !expired) || errors.Is(err, client.ErrRequestExpired) != expired || (result == id) == expired {
+			t.Fatalf("step %d: request %v is known: %v, has run: %v, and gives %v, %v", step, id, known, ran, result, err)
+		}
+		if ran {
+			kept = slices.Insert(kept, i, id)
+		}
+		if len(kept) > limit {
+			forgotten, kept = kept[0], kept[1:]
+		}
+		if step%7000 == 0 {
+			r = r.Clone()
+		}
+	}
+}
+
+// BenchmarkRequests measures Do on a full table, with 10,000 requests a second. Every other caller's clock is behind.
+func BenchmarkRequests(b *testing.B) {
+	for _, behind := range []time.Duration{0, 5 * time.Second} {
+		b.Run(behind.String(), func(b *testing.B) {
+			var r client.Requests[int]
+			var n time.Duration
+			do := func() {
+				n++
+				at := n * 100 * time.Microsecond
+				id := idAt(at - n%2*behind)
+				binary.BigEndian.PutUint64(id[8:], uint64(n))
+				if _, err := r.Do(id, noon.Add(at), func() int { return 1 }); err != nil {
+					b.Fatal(err)
+				}
+			}
+			for range 100_000 {
+				do()
+			}
+			for b.Loop() {
+				do()
+			}
+		})
 	}
 }

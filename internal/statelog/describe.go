@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// The sizes of the FIELDS of a mark, which the client's mark.go lists. The reference of a checkpoint follows its fields.
+const SnapshotFieldBytes, CheckpointFieldBytes = 72, 40
+
 // Contains returns the last entry that a mark's snapshot or checkpoint contains. It is 0 for other entries.
 func (e Entry) Contains() int64 {
 	if !e.Kind.IsMark() || len(e.Body) < 16 {

@@ -9,18 +9,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
+const checkpointsGuide = "docs/guide/checkpoints.md#back-up"
+
+// stateLog is what consecutive entries of a stream tell about its snapshots.
+//
 // The Go client's Replicate writes the log of a state machine. Such a log is usable only from its first entry or from
 // a snapshot. The option service does not identify such a log: older logs lack it, and other programs use it too. So
 // the backup recognizes the log by its entries: see package statelog.
-const (
-	// The sizes of the fields in a mark, which is an entry that ends a snapshot or refers to a checkpoint.
-	snapshotFieldBytes  = 72
-	referenceFieldBytes = 40 // at least
-
-	checkpointsGuide = "docs/guide/checkpoints.md#back-up"
-)
-
-// stateLog is what consecutive entries of a stream tell about its snapshots.
 type stateLog struct {
 	foreign bool // the entries were not written by Replicate
 	// snapshot is the last entry that the newest snapshot covers, and reference is the same for the newest checkpoint.
@@ -40,9 +35,9 @@ func (l *stateLog) add(e *replication.Entry) {
 	switch {
 	case l.foreign, parsed.Kind == statelog.Foreign:
 		l.foreign = true
-	case parsed.Kind == statelog.SnapshotEnd && len(parsed.Body) == snapshotFieldBytes:
+	case parsed.Kind == statelog.SnapshotEnd && len(parsed.Body) == statelog.SnapshotFieldBytes:
 		l.snapshot = contained()
-	case parsed.Kind == statelog.Checkpoint && len(parsed.Body) >= referenceFieldBytes:
+	case parsed.Kind == statelog.Checkpoint && len(parsed.Body) >= statelog.CheckpointFieldBytes:
 		l.reference = contained()
 	}
 }

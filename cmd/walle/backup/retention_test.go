@@ -145,3 +145,22 @@ func TestExpiryBesideUnconfirmedConsumer(t *testing.T) {
 		t.Errorf("retention_bytes deletes %s", got)
 	}
 }
+
+// TestRetentionAfterInterruption fails if a repeated restore leaves out a harmless retention, or sets one that could delete
+// entries. --no-retention leaves a stream as an interruption before the last step does.
+func TestRetentionAfterInterruption(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.exec("CREATE STREAM young WITH (retention = '1h')", "CREATE STREAM used WITH (retention = '1h')",
+		"CREATE STREAM empty WITH (retention = '1h')", "CREATE STREAM large WITH (retention_bytes = '100B')")
+	for _, name := range []string{"young", "used", "large"} {
+		n.fill(name, 10)
+	}
+	n.backup(dir)
+	n = startNode(t)
+	n.restore(dir, "--no-retention")
+	n.fill("used", 1)
+	wantSays(t, n.restore(dir), `"young" now has the retention`, `"used" has no retention`, `"large" has no retention`)
+	n.want("SELECT name, coalesce(retention_ms, retention_bytes, 0) FROM walle.streams ORDER BY 1",
+		"empty 3600000, large 0, used 0, young 3600000")
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -40,23 +41,31 @@ type part struct {
 	last    int              // the offset in text of the last statement
 }
 
+// localSetting matches every text that can change a setting for one transaction, and some harmless texts.
+var localSetting = regexp.MustCompile(`(?i)\b(local|set_config|transaction)\b`)
+
 // splitScript ends a part after each statement that controls a transaction. A statement that cannot be rolled back is a part
 // by itself, since the node commits the statements before it.
+//
+// The exception is a part that may have a local setting. The node keeps that setting to the end of the query, so a cut
+// would lose it. After an error in such a part, the console cannot always tell which changes were committed, and says so.
 func splitScript(text string) (parts []part, err error) {
 	statements, err := parseScript(text)
 	var effects []pgfront.Effect
-	begin := 0
+	begin, hasLocal := 0, false
 	for i, stmt := range statements {
 		effects = append(effects, stmt.Effect)
 		end, ends := len(text), true
 		if i+1 < len(statements) {
 			next := statements[i+1]
 			end = next.Offset
-			ends = stmt.Effect == pgfront.Controls || stmt.Effect == pgfront.Irrevocable || next.Effect == pgfront.Irrevocable
+			hasLocal = hasLocal || localSetting.MatchString(text[stmt.Offset:end])
+			commits := stmt.Effect == pgfront.Irrevocable || next.Effect == pgfront.Irrevocable
+			ends = stmt.Effect == pgfront.Controls || (commits && !hasLocal)
 		}
 		if ends {
 			parts = append(parts, part{number: len(parts) + 1, text: text[begin:end], effects: effects, last: stmt.Offset - begin})
-			effects, begin = nil, end
+			effects, begin, hasLocal = nil, end, false
 		}
 	}
 	return parts, err
@@ -105,7 +114,8 @@ func setPart(number int) string { return fmt.Sprintf("SET %s = %d; ", partSettin
 // send runs a part of the script, and notes which changes the part has committed or rolled back.
 func (run *scriptRun) send(ctx context.Context, p part) error {
 	conn, text := run.session.conn.PgConn(), p.text
-	if conn.TxStatus() == 'I' { // a rollback returns the setting to this value, even after a RESET ALL in the script
+	inBlock := conn.TxStatus() != 'I'
+	if !inBlock { // a rollback returns the setting to this value, even after a RESET ALL in the script
 		if err := run.session.exec(ctx, setPart(p.number-1)); err != nil {
 			return err
 		}
@@ -122,8 +132,12 @@ func (run *scriptRun) send(ctx context.Context, p part) error {
 			continue
 		}
 		err := run.results.add(answers.ResultReader(), func() {})
-		if err == nil && i <= last && p.effects[i] == pgfront.Revocable {
+		switch {
+		case err != nil || i > last:
+		case p.effects[i] == pgfront.Revocable:
 			run.open = append(run.open, openChange{part: p.number, result: len(run.results.List) - 1})
+		case p.effects[i] == pgfront.Irrevocable && !inBlock:
+			run.open = nil
 		}
 	}
 	err := answers.Close()

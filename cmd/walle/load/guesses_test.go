@@ -275,6 +275,7 @@ func TestTotals(t *testing.T) {
 
 		// In the middle of a file, so is the word without the sums.
 		{twoTexts, "a,b\nShell,5\nTotal,7\nBP,9\n", "", "Shell|5\nTotal|7\nBP|9\n", ""},
+		{twoTexts, "a,b\nx,5\ny,7\na,b\nAcme,1\nColgate Total,1\nz,2\n", "", "x|5\ny|7\nAcme|1\nColgate Total|1\nz|2\n", "repeats the header"},
 		{twoTexts, "a,b\nAlien,5\nTotal Recall,5\nUp,9\n", "", "Alien|5\nTotal Recall|5\nUp|9\n", ""},
 		{twoTexts, "a,b\nShell,5\nTotal,7\nBP,9\nSum,21\n", "--totals skip", "Shell|5\nTotal|7\nBP|9\n", "line 5 is a row of totals"},
 		{twoTexts, "a,b\nx,1\ny,2\nSubtotal,3\nz,4\n", "", "", "line 4: this may"},

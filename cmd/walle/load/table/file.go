@@ -200,7 +200,7 @@ func (f *file) nextDelimited() (record, error) {
 	if repeats, inOrder := f.repeatsHeader(r.cells); inOrder {
 		f.say(fmt.Sprintf("line %d repeats the header, and is skipped", r.line))
 		f.tally.Repeats++
-		f.totals.beginSection()
+		f.totals.beginSection(true)
 		return record{}, nil
 	} else if repeats {
 		return r, lineError(r.line, "this repeats the header with its fields in another order. "+

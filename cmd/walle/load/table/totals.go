@@ -44,6 +44,12 @@ type figure struct {
 	value, unit amount
 }
 
+// section is the sums at the point where a section of the file begins.
+type section struct {
+	sums
+	belowHeader bool // it begins at the top of the file or at a repeated header, and not at a row of totals
+}
+
 // sectionsMax limits the length of totals.sections, not counting its first element.
 const sectionsMax = 32
 
@@ -52,23 +58,23 @@ type totals struct {
 	sums sums
 	// sections holds snapshots of the sums: at the beginning of the file, and at each recent row of totals or repeated
 	// header. A subtotal adds up the rows since one of these points.
-	sections []sums
+	sections []section
 	figures  []figure // of the current row
 }
 
 // beginSection notes that a later subtotal may begin with the next row.
-func (t *totals) beginSection() {
+func (t *totals) beginSection(belowHeader bool) {
 	if len(t.sections) > sectionsMax {
 		t.sections = slices.Delete(t.sections, 1, 2)
 	}
-	t.sections = append(t.sections, sums{t.sums.rows, slices.Clone(t.sums.fields)})
+	t.sections = append(t.sections, section{sums{t.sums.rows, slices.Clone(t.sums.fields)}, belowHeader})
 }
 
 // judge reports whether the next record is a row of totals, and otherwise adds it to the sums. isLast may have to wait for
 // the next line of a pipe, so it is called only for a row with a label.
 func (t *totals) judge(r record, isLast func() bool) bool {
 	if t.sections == nil {
-		t.beginSection()
+		t.beginSection(true)
 	}
 	t.figures = t.figures[:0]
 	for i, c := range r.cells {
@@ -77,7 +83,7 @@ func (t *totals) judge(r record, isLast func() bool) bool {
 		}
 	}
 	if t.isLabelledSum(r.cells, isLast) || (hasOnlyLabelAndAmounts(r.cells) && (t.sums.rows == 0 || isLast())) {
-		t.beginSection()
+		t.beginSection(false)
 		return true
 	}
 	t.sums.rows++
@@ -107,8 +113,8 @@ func (t *totals) isLabelledSum(cells []cell, isLast func() bool) bool {
 		}
 		isBare := totalsLabel.MatchString(strings.TrimSpace(cells[label].text))
 		allAreSums := !slices.ContainsFunc(amounts, func(f figure) bool { return !t.isSum(f, since) })
-		isSecondRow := t.sums.rows == 1 && since.rows == 0      // the second row may equal the first by chance
-		if isBare || (allAreSums && !isSecondRow) || isLast() { // other amounts may be averages, or years
+		isSecondRow := t.sums.rows == since.rows+1 && since.belowHeader // the second row may equal the first by chance
+		if isBare || (allAreSums && !isSecondRow) || isLast() {         // other amounts may be averages, or years
 			return true
 		}
 	}
@@ -116,12 +122,12 @@ func (t *totals) isLabelledSum(cells []cell, isLast func() bool) bool {
 }
 
 // isTellingSum is like isSum, but is false for a zero, which would match any field that has had no amounts.
-func (t *totals) isTellingSum(f figure, since sums) bool {
+func (t *totals) isTellingSum(f figure, since section) bool {
 	return f.value[0] != 0 && t.isSum(f, since)
 }
 
 // isSum reports whether an amount is the sum of its field over the rows since a section began.
-func (t *totals) isSum(f figure, since sums) bool {
+func (t *totals) isSum(f figure, since section) bool {
 	all, before := t.sums.field(f.field), since.field(f.field)
 	for i, value := range f.value {
 		tolerance := 1e-11 * math.Abs(all[i]) // for the errors of float64

@@ -235,7 +235,8 @@ func (c *Claim) renewed(r renewal) {
 }
 
 // logLeadership logs that this program leads, and logs again as soon as the claim ends. A lost claim is logged as
-// a warning. The returned function waits for the second message.
+// a warning. The returned function waits for the second message. walle lead and walle postgres drop these
+// messages by their first three words.
 func (c *Claim) logLeadership() (wait func()) {
 	log, about := c.candidate.client.log(), []any{"stream", string(c.stream), "term", c.term}
 	log.Info("walle: this program leads", about...)

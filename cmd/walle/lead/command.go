@@ -18,11 +18,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"os/exec"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -147,7 +145,7 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 		return &exit.Error{Code: exitCannotRun, Err: err}
 	}
 	c := walle.NewFromConfig(config)
-	c.Logger = slog.New(withoutLeadership{slog.NewTextHandler(stderr, nil)})
+	c.Logger = client.Logger(stderr) // a run that goes well prints nothing of its own, since cron would mail it
 	defer func() {
 		guard.dismiss()
 		terminal.reclaim()
@@ -166,17 +164,6 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 		"WALLE_STREAM=" + stream, fmt.Sprint("WALLE_TERM=", claim.Term()), fmt.Sprint("WALLE_TAIL_ENTRY_ID=", claim.Tail()),
 	}
 	return newSupervisor(claim, guard, terminal, o.grace).run(argv, env, signals)
-}
-
-// withoutLeadership drops the client's messages that a claim begins or ends. A run that goes well prints nothing of its
-// own, since cron would mail it, and the supervisor reports a loss.
-type withoutLeadership struct{ slog.Handler }
-
-func (h withoutLeadership) Handle(ctx context.Context, r slog.Record) error {
-	if strings.HasPrefix(r.Message, "walle: this program ") {
-		return nil
-	}
-	return h.Handler.Handle(ctx, r)
 }
 
 // received is a signal that has ended the wait for the claim.

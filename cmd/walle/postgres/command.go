@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"os"
 	"os/signal"
@@ -134,7 +133,7 @@ func newClient(cmd *cobra.Command, cluster client.Flags) (*walle.Client, error) 
 		return nil, err
 	}
 	c := walle.NewFromConfig(config)
-	c.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+	c.Logger = client.Logger(cmd.ErrOrStderr())
 	return c, nil
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/failover/decide"
 	"github.com/walle-log/walle/internal/quote"
@@ -42,6 +41,43 @@ func (a Admin) CheckRetention(ctx context.Context) error {
 			name, ErrRetention, quote.Name(name))
 	}
 	return nil
+}
+
+// ErrOtherService means that the ledger is empty, and that its option service names another service.
+var ErrOtherService = errors.New("is empty, and belongs to another service")
+
+// CheckService returns ErrOtherService unless the ledger has entries, has no service, or has the service of its own name
+// or of the session. Only entries can show that a stream of another service is a ledger, such as a restored one. Any other
+// error says why the cluster cannot tell.
+func (a Admin) CheckService(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	var other string
+	err := a.Session(ctx, func(conn *pgx.Conn) error { // the nodes of release 0.11 lack the column service
+		return conn.QueryRow(ctx, `SELECT coalesce(min(service), '')
+			  FROM (SELECT to_jsonb(s) ->> 'service' AS service FROM walle.streams s WHERE name = $1 AND tail_entry_id = 0) AS empty
+			 WHERE service <> $2 AND coalesce(current_setting('walle_client.service', true), '') NOT IN (service, '*')`,
+			a.Name, a.Name).Scan(&other)
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("cannot tell the service of stream %q: %w", a.Name, err)
+	case other != "":
+		return fmt.Errorf("stream %q %w, %q. If it is meant for this database, run ALTER STREAM %s SET (service = %s) FORCE",
+			a.Name, ErrOtherService, other, quote.Name(a.Name), quote.Literal(a.Name))
+	}
+	return nil
+}
+
+// IsUnlimited reports whether a stream has no retention. It returns false if the cluster cannot tell.
+func (a Admin) IsUnlimited(ctx context.Context, stream string) (unlimited bool) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	err := a.Session(ctx, func(conn *pgx.Conn) error {
+		return conn.QueryRow(ctx, "SELECT retention_ms IS NULL AND retention_bytes IS NULL FROM walle.streams WHERE name = $1",
+			stream).Scan(&unlimited)
+	})
+	return err == nil && unlimited
 }
 
 // Room measures the free space on the nodes that keep the backups, limited by the quota of the stream's owner.
@@ -112,9 +148,13 @@ func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
 			return err
 		}
 		aside = strings.ToValidUTF8(a.Name[:min(len(a.Name), MaxName-len(suffix))], "") + suffix
-		err := replaceStream(ctx, conn, a.Name+backupSuffix, aside+backupSuffix)
-		if refusal, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || refusal.Code != "42P07") {
-			return err // with 42P07, an earlier call has renamed it
+		var begun bool // an earlier call has already set the backups aside
+		err := conn.QueryRow(ctx, "SELECT count(*) > 0 FROM walle.streams WHERE name = $1", aside+backupSuffix).Scan(&begun)
+		if err == nil && !begun {
+			err = replaceStream(ctx, conn, a.Name+backupSuffix, aside+backupSuffix)
+		}
+		if err != nil {
+			return err
 		}
 		return replaceStream(ctx, conn, a.Name, aside)
 	})
@@ -136,15 +176,20 @@ func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) erro
 	if err != nil {
 		return err
 	}
+	if service != nil {
+		// The old stream leaves the service before it is renamed. A later call would not find it, and after an interruption
+		// the running service would seem to have a stream without a leader.
+		if _, err := conn.Exec(ctx, "ALTER STREAM "+quote.Delimited(name)+" SET (service = "+quote.Literal(aside)+")"); err != nil {
+			return err
+		}
+		if *service == aside { // an earlier call was interrupted here
+			service = &name
+		}
+		options += ", service = " + quote.Literal(*service)
+	}
 	if _, err := conn.Exec(ctx, "ALTER STREAM "+quote.Delimited(name)+" RENAME TO "+quote.Delimited(aside)); err != nil {
 		return err
 	}
-	if service != nil {
-		options += ", service = " + quote.Literal(*service)
-	}
 	_, err = conn.Exec(ctx, "CREATE STREAM IF NOT EXISTS "+quote.Delimited(name)+" WITH ("+options+")")
-	if err == nil && service != nil { // otherwise the running service would seem to have a stream without a leader
-		_, err = conn.Exec(ctx, "ALTER STREAM "+quote.Delimited(aside)+" SET (service = "+quote.Literal(aside)+")")
-	}
 	return err
 }

@@ -92,6 +92,9 @@ type Roster struct {
 // New returns the roster of the database whose WAL is in the named stream.
 func New(c *client.Client, name string) Roster { return Roster{c, name + "_servers"} }
 
+// Stream returns the name of the shared stream.
+func (r Roster) Stream() string { return r.stream }
+
 // Prepare creates the stream if it is missing, and fails if it holds something else.
 func (r Roster) Prepare(ctx context.Context) error {
 	if err := r.client.Create(ctx, r.stream, client.StreamOptions{Shared: true, Retention: time.Hour}); err != nil {

@@ -35,6 +35,7 @@ import (
 	"github.com/walle-log/walle/failover/ledger"
 	"github.com/walle-log/walle/failover/roster"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // Config describes a supervisor.
@@ -120,6 +121,10 @@ func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
 	if err := r.Prepare(ctx); err != nil {
 		return err
 	}
+	if s.Admin.IsUnlimited(ctx, r.Stream()) { // walle restore usually leaves its retention out
+		s.Log.Warn("the servers' stream has no retention, so it grows without limit", "stream", r.Stream(),
+			"hint", fmt.Sprintf("Run ALTER STREAM %s SET (retention = '1h')", quote.Name(r.Stream())))
+	}
 	defer s.status.exchange(r)()
 	defer s.kept.release()
 	_, stop := beside(ctx, s.keepResuming)
@@ -142,20 +147,23 @@ func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
 	}
 }
 
-// prepare makes sure that the ledger's streams exist, and have no retention.
+// prepare makes sure that the ledger's streams exist, and that their options fit.
 func (s *supervisor) prepare(ctx context.Context) error {
 	if err := s.ledger.Prepare(ctx); err != nil {
 		return err
 	}
-	return s.awaitNoRetention(ctx)
+	return s.checkOptions(ctx)
 }
 
-// awaitNoRetention checks that the streams have no retention. Like package client, it retries until the cluster
+// checkOptions checks the streams' retention and service. Like package client, it retries until the cluster
 // answers. A server that exited instead would be missing at the next failover.
-func (s *supervisor) awaitNoRetention(ctx context.Context) error {
+func (s *supervisor) checkOptions(ctx context.Context) error {
 	for pause := (backoff.Delay{Min: minPause, Max: maxPause}); ; {
 		err := s.Admin.CheckRetention(ctx)
-		if err == nil || errors.Is(err, ledger.ErrRetention) {
+		if err == nil {
+			err = s.Admin.CheckService(ctx)
+		}
+		if err == nil || errors.Is(err, ledger.ErrRetention) || errors.Is(err, ledger.ErrOtherService) {
 			return err
 		}
 		s.Log.Warn("waiting for WALLE", "error", err)

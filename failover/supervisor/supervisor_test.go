@@ -24,14 +24,14 @@ func TestRetentionIsAskedAgain(t *testing.T) {
 			return errors.New("no node answers")
 		}
 		s := &supervisor{Config: Config{Admin: ledger.Admin{Session: session}, Log: slog.New(slog.DiscardHandler)}}
-		if err := s.awaitNoRetention(t.Context()); err != nil || failures != 0 {
+		if err := s.checkOptions(t.Context()); err != nil || failures != 0 {
 			t.Errorf("it goes on with %v, and %d failures are left", err, failures)
 		}
 
 		failures = 3
 		stopped, stop := context.WithCancel(t.Context())
 		stop()
-		if err := s.awaitNoRetention(stopped); err == nil {
+		if err := s.checkOptions(stopped); err == nil {
 			t.Error("it goes on without an answer")
 		}
 	})

@@ -24,8 +24,8 @@ type Options struct {
 	// and trim it. Create sets the option, unless the cluster is too old for it.
 	//
 	// Campaign claims and trims as that service. With [AnyService], it may claim the stream of any service.
-	// Replicate, ReplicatePartitions and Import use it only for Create, where the default is the name that you
-	// pass to them. They may claim the stream of any service, because they read the log before they claim it.
+	// For Replicate, ReplicatePartitions and Import, the default is the name that you pass to them. They refuse an
+	// empty stream of another service. Once a log has entries, those decide whether it is theirs.
 	Service string
 
 	// NoWait makes Campaign fail with ErrNotLeader if another program leads, and give up after it has tried each node

@@ -8,15 +8,12 @@ import (
 	"time"
 )
 
-// longestValidity is the longest time for which an announcement stays valid: 3.5 times the longest presence.interval.
-const longestValidity = defaultLease / 5 * 7 / 2
-
 // census returns the last announcement of each other live instance that has partitions. It queries the stream of
 // announcements, and so misses no instance that has announced itself. The roster would not do, because it has only the
 // announcements that have arrived since this instance started.
 func (p *presence) census(ctx context.Context) ([]announcement, error) {
 	sql := fmt.Sprintf("SELECT data, appended_at, now() FROM %s WHERE appended_at > now() - interval '%d milliseconds' ORDER BY entry_id",
-		p.stream.sql(), longestValidity.Milliseconds())
+		p.stream.sql(), validity(longestInterval).Milliseconds())
 	var rows [][][]byte
 	err := p.client.askInTurn(ctx, p.stream, func(conn *conn) (err error) {
 		conn.send(sql)

@@ -66,7 +66,7 @@ type details struct {
 
 func (ps *Partitions) details(behind []stream) details {
 	status := ps.Status()
-	d := details{Version: ps.opts.Version, Lags: make(map[stream]int64), Names: ps.upgrader.report(ps.list())}
+	d := details{Version: ps.opts.Version, Lags: make(map[stream]int64), Names: ps.nameReport()}
 	d.needs, d.checkpointReport = needsOf(ps.list(), setOf(behind)), reportCheckpoints(status)
 	for _, s := range status {
 		if s.Leading {

@@ -28,6 +28,7 @@ type partition struct {
 	compared    atomic.Int64         // the value of recoveries when the state was last found to fit the log; at first -1
 	vacantSince atomic.Int64         // by now(); zero unless the stream is known to have no writer
 	mayHold     atomic.Bool          // the outcome of the last CLAIM is unknown, so this instance may be the stream's writer
+	wasLed      atomic.Bool          // its empty log may belong to a version without names: see mayBeUnnamed
 	newLeader   event
 
 	// Times by now(), for the spreading of leaders.
@@ -86,8 +87,10 @@ func (p *partition) open() error {
 		if err := p.ensureBytes(conn, p.group.opts.Create && p.machine.state.mayCreate()); err != nil {
 			return err
 		}
-		d, err = p.stream.describe(conn)
-		return err
+		if d, err = p.stream.describe(conn); err != nil || d.last.Entry > 0 {
+			return err
+		}
+		return p.refuseOtherService(conn)
 	})
 	if err != nil {
 		return err

@@ -23,6 +23,7 @@ type Partitions struct {
 	batchInterval time.Duration
 	presence      *presence
 	upgrader      upgrader
+	namePoller    namePoller
 
 	claims, listeners *sessionPool
 	campaigns         chan struct{} // has an element for each partition that is claiming its stream
@@ -80,6 +81,7 @@ func (c *Client) ReplicatePartitions(
 		presence: newPresence(c, service, opts), campaigns: make(chan struct{}, maxCampaigns), replays: newGate(2),
 		firstReplays: newGate(2), starts: newGate(8), finished: make(chan struct{}), byName: make(map[stream]*partition),
 	}
+	ps.namePoller.turn = make(chan struct{}, 1)
 	ps.presence.report, ps.presence.details = ps.report, ps.details
 	ps.presence.changed, ps.presence.refused = ps.noteRoster, ps.noteRefusal
 	if !opts.ReadOnly {

@@ -15,8 +15,8 @@ import (
 
 // presence lets the instances of a service learn of each other through a shared stream. Each instance reads all
 // announcements, including its own, so all instances build the same [roster]. Partitions get leaders even if that
-// stream is unavailable. The exception is an empty log whose first names depend on the other instances: see
-// partition.firstNames.
+// stream is unavailable. The exception is a new service, whose first names depend on the other instances: see
+// partition.pollNames.
 type presence struct {
 	client   *Client
 	stream   stream
@@ -53,10 +53,16 @@ type announcement struct {
 // lookEvery is how often an instance looks for changes to announce, and for partitions to hand over.
 const lookEvery = 250 * time.Millisecond
 
+// longestInterval limits presence.interval.
+const longestInterval = defaultLease / 5
+
+// validity is how long an announcement stays valid, if announcements are repeated at this interval.
+func validity(interval time.Duration) time.Duration { return interval * 7 / 2 }
+
 func newPresence(c *Client, service string, opts Options) *presence {
 	p := &presence{
 		client: c, stream: stream(service + "_instances"), create: opts.Create, self: cmp.Or(opts.Name, rand.Text()),
-		interval: min(max(cmp.Or(opts.Lease, defaultLease)/5, lookEvery), defaultLease/5), due: make(chan struct{}, 1),
+		interval: min(max(cmp.Or(opts.Lease, defaultLease)/5, lookEvery), longestInterval), due: make(chan struct{}, 1),
 	}
 	p.run = rand.Text()
 	p.roster.Store(new(roster))
@@ -77,11 +83,25 @@ func (p *presence) open(ctx context.Context) error {
 		if err == nil && !(shared && holdsBytes(columns)) {
 			return fmt.Errorf("stream %q is of another kind", string(p.stream))
 		}
-		return err
+		if err != nil {
+			return err
+		}
+		return p.warnOfGrowth(conn)
 	})
 	if err != nil && ctx.Err() == nil {
 		return fmt.Errorf("the instances need a stream as from CREATE STREAM %s WITH (writers = 'any', retention = '10min'): %w",
 			p.stream.sql(), err)
+	}
+	return err
+}
+
+// warnOfGrowth logs a warning if the stream has no retention, which walle restore usually leaves out. The client does not
+// set the retention itself, because nothing proves that the stream holds only announcements.
+func (p *presence) warnOfGrowth(conn *conn) error {
+	found, err := conn.query("SELECT name FROM walle.streams WHERE name = $1 AND retention_ms IS NULL AND retention_bytes IS NULL", p.stream)
+	if err == nil && found.row != nil {
+		p.client.log().Warn("walle: the instances' stream has no retention, so it grows without limit", "stream", string(p.stream),
+			"hint", fmt.Sprintf("Run ALTER STREAM %s SET (retention = '10min')", p.stream.sql()))
 	}
 	return err
 }
@@ -203,7 +223,7 @@ func (p *presence) announceAll(ctx context.Context) {
 		p.forgetSilent()
 		streams, behind := p.report()
 		a := announcement{
-			Instance: p.self, Run: p.run, ValidMS: p.interval.Milliseconds() * 7 / 2, Behind: behind, Asks: p.lacks.Swap(false),
+			Instance: p.self, Run: p.run, ValidMS: validity(p.interval).Milliseconds(), Behind: behind, Asks: p.lacks.Swap(false),
 		}
 		if p.asked.Swap(false) || a.Asks || toldStreams == nil || !slices.Equal(streams, toldStreams) {
 			a.Streams = append([]stream{}, streams...)

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -84,4 +85,32 @@ func TestCampaignForService(t *testing.T) {
 
 	err = c.Create(f.ctx, fmt.Sprint(f.stream, " long"), client.StreamOptions{Service: strings.Repeat("x", 129)})
 	f.fails(err, nil, "at most 128 bytes")
+}
+
+// TestEmptyStreamOfOtherService fails if a mistyped name lets a replica append to another service's empty stream, or if a
+// program that names the service is refused.
+func TestEmptyStreamOfOtherService(t *testing.T) {
+	t.Parallel()
+	service := newFixture(t)
+	f, state := service.part(0), new(text).version("add")
+	f.exec("CREATE STREAM %s WITH (service = 'seats')")
+	const hint = `set Options.Service to "seats"`
+	_, err := f.follow(state)
+	f.fails(err, nil, hint)
+	_, err = f.client().Import(f.ctx, f.stream, writing("old", nil), client.Options{Service: "other"})
+	f.fails(err, nil, hint)
+	partition := f.add(service.join("anna", 0, long), state)
+	f.until("the partition stops", func() bool { return partition.Context().Err() != nil })
+	f.fails(context.Cause(partition.Context()), nil, hint)
+	f.ok(f.run(state, client.Options{ReadOnly: true}).Close())
+	f.wantLog()
+
+	configured, err := client.New(cluster.URL() + "&walle_client.service=seats")
+	f.ok(err)
+	defer configured.Close()
+	r, err := configured.Replicate(f.ctx, f.stream, new(text).state(), client.Options{})
+	f.ok(err)
+	f.ok(r.Close())
+	f.ok(f.run(state, client.Options{Service: "seats"}).Close())
+	f.call(f.run(state, client.Options{}), "add", "a") // its entries now show that the log is this program's
 }

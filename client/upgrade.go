@@ -7,12 +7,11 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/walle-log/walle/internal/statelog"
 )
 
-// This file decides when names are enabled. The leader of an empty log enables its first names before it serves.
-// All later names wait for Upgrade, because enabling a name makes a rollback to older versions impossible.
+// This file decides when names are enabled. The leader of an empty log enables its first names before it serves
+// (first_names.go). All later names wait for Upgrade, because enabling a name makes a rollback to older versions
+// impossible.
 //
 // Rejected: enabling a name as soon as all instances have it, as etcd does. A service has no list of its members,
 // and a rollback would become impossible just when the deployment is complete.
@@ -42,111 +41,14 @@ func (s *solo) upgrade(ctx context.Context) error {
 	return g.enable(ctx, known)
 }
 
-// mayBeUnnamed reports whether an empty log may belong to an older version of the program, whose commands have no
-// names. That is possible if another leader has come before this one, and this version still has State.Apply.
-func (r *Replica) mayBeUnnamed(claim *Claim) bool {
-	return r.machine.state.Apply != nil && claim.Term() > 1
-}
-
-func (s *solo) firstNames(_ context.Context, claim *Claim) (names, error) {
-	if s.mayBeUnnamed(claim) {
-		return nil, nil
-	}
-	return s.machine.vocabulary.known, nil
-}
-
 func (p *partition) upgrade(ctx context.Context) error { return p.group.Upgrade(ctx) }
-
-// firstNames returns the names to enable in the partition's empty log. Unless another partition of this instance has
-// names, it polls the other instances' announcements and the service's other logs until firstNamesOf can decide. The
-// partition holds its claim meanwhile, but does not serve.
-func (p *partition) firstNames(ctx context.Context, claim *Claim) (names, error) {
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		own := p.group.upgrader.report(p.group.list())
-		if len(own.Anywhere) > 0 {
-			return own.Anywhere, nil
-		}
-		own.Unnamed = own.Unnamed || p.mayBeUnnamed(claim)
-		others, err := p.group.presence.census(ctx)
-		if err == nil && !slices.ContainsFunc(others, func(a announcement) bool { return len(a.Names.Anywhere) > 0 }) {
-			err = p.addStoppedLogs(ctx, &own)
-		}
-		if err != nil {
-			p.group.presence.warn(ctx, err)
-		} else if first, decided := firstNamesOf(own, others); decided {
-			return first, nil
-		}
-		if !sleep(ctx, pause) {
-			return nil, context.Cause(ctx)
-		}
-	}
-}
-
-// addStoppedLogs adds the service's logs that this instance does not run to its report. Otherwise a partition that a new
-// version adds first, after all instances were stopped, would look like a new service, and get all names of that version.
-//
-// Only declared logs that the role may read can be found. Names that this program lacks are left out, since the streams of
-// one service may belong to several programs.
-func (p *partition) addStoppedLogs(ctx context.Context, own *nameReport) error {
-	var logs [][][]byte
-	err := p.client.askInTurn(ctx, p.stream, func(conn *conn) (err error) {
-		conn.send("SELECT name FROM walle.streams WHERE service = (SELECT service FROM walle.streams WHERE name = $1) "+
-			"AND tail_entry_id IS DISTINCT FROM 0", p.stream)
-		_, logs, err = conn.rows()
-		return err
-	})
-	if hasCode(err, codeNoColumn) { // a node of release 0.11
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	for _, row := range logs {
-		log := stream(row[0])
-		if p.group.Replica(string(log)) != nil {
-			continue
-		}
-		var last result
-		err := p.client.askInTurn(ctx, log, func(conn *conn) (err error) {
-			last, err = conn.query(log.lastNamesQuery())
-			return err
-		})
-		switch {
-		case hasCode(err, codeDenied, codeNoStream, codeNoColumn, codeNoFunction): // the stream is not a log of this program
-		case err != nil:
-			return err
-		case last.row != nil && len(statelog.Parse(last.row[0]).Names) > 0:
-			own.Anywhere = own.Anywhere.union(own.Known.intersection(statelog.Parse(last.row[0]).Names))
-		default:
-			own.Unnamed = true
-		}
-	}
-	return nil
-}
-
-// firstNamesOf returns the names to enable in an empty partition. These are the names that other partitions have
-// enabled, so that the new partition rules out no further rollback. If all logs are empty, they are the names that
-// all instances know. If no log has names but one has entries, there are none. decided is false if the answer depends
-// on a log that has not been read yet.
-func firstNamesOf(own nameReport, others []announcement) (first names, decided bool) {
-	first = own.Anywhere
-	common, unnamed, unsure := own.Known, own.Unnamed, own.Unsure
-	for _, a := range others {
-		first, common = first.union(a.Names.Anywhere), common.intersection(a.Names.Known)
-		unnamed, unsure = unnamed || a.Names.Unnamed, unsure || a.Names.Unsure
-	}
-	if len(first) > 0 || unnamed || len(common) == 0 {
-		return first, true
-	}
-	return common, !unsure
-}
 
 // nameReport is the part of an announcement that is about names. It is zero for an instance with the client of 0.11.
 type nameReport struct {
 	Known      names `json:"known,omitempty"`      // the names in State.Commands
 	Anywhere   names `json:"anywhere,omitempty"`   // enabled in one of the instance's partitions
 	Everywhere names `json:"everywhere,omitempty"` // enabled in all of its running partitions
-	Unnamed    bool  `json:"unnamed,omitempty"`    // a log has entries, and no names
+	Unnamed    bool  `json:"unnamed,omitempty"`    // a log has no names, although it has entries or may have had an unnamed leader
 	Unsure     bool  `json:"unsure,omitempty"`     // a log has not been read far enough to tell
 	Idle       bool  `json:"idle,omitempty"`       // no partition runs, so the instance has no say
 	Upgrading  bool  `json:"upgrading,omitempty"`  // the leaders should enable the known names
@@ -160,9 +62,9 @@ type upgrader struct {
 	changed   event                 // requested has changed
 }
 
-func (u *upgrader) report(partitions []*partition) nameReport {
-	r := nameReport{Idle: true, Upgrading: u.calls.Load() > 0}
-	for _, p := range partitions {
+func (ps *Partitions) nameReport() nameReport {
+	r := nameReport{Idle: true, Upgrading: ps.upgrader.calls.Load() > 0}
+	for _, p := range ps.list() {
 		// The names are read last. Otherwise a log that gets its names just now would seem to have entries and no names.
 		open, started, reached, tail := p.isOpen(), p.compared.Load() >= 0, p.machine.reached.Load(), p.machine.tail.Load()
 		enabled := p.machine.vocabulary.enabledNames()
@@ -183,7 +85,7 @@ func (u *upgrader) report(partitions []*partition) nameReport {
 		}
 		switch {
 		case started && len(enabled) > 0:
-		case started && reached > 0:
+		case started && reached > 0, p.wasLed.Load():
 			r.Unnamed = true
 		case !open || tail > 0:
 			r.Unsure = true
@@ -268,7 +170,7 @@ func withoutOutdated(err error) error {
 // checkUpgrade fails if an instance lacks one of this program's names. Otherwise it returns the name of an
 // instance that has a partition in which some names are not enabled yet, or "" if there is none.
 func (ps *Partitions) checkUpgrade(ctx context.Context) (unfinished string, err error) {
-	own := ps.upgrader.report(ps.list())
+	own := ps.nameReport()
 	switch {
 	case own.Idle:
 		return "", errors.New("this instance has no partition that runs")

@@ -147,12 +147,15 @@ func TestPartitionAddedFirst(t *testing.T) {
 	}
 }
 
-// TestServiceWithOtherStream fails if a new partition never serves, because its service also has a stream of another shape.
+// TestServiceWithOtherStream fails if a new partition never serves or gets no names, because its service also has streams
+// that are not logs of Replicate.
 func TestServiceWithOtherStream(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.part(1).exec("CREATE STREAM %s (data jsonb) WITH (service = $$"+f.stream+"$$)", "SET walle_client.service = '*'",
 		"CLAIM STREAM %s", "INSERT INTO %s VALUES ('{}')")
+	f.part(2).exec("CREATE STREAM %s WITH (service = $$"+f.stream+"$$)", "SET walle_client.service = '*'",
+		"CLAIM STREAM %s", "INSERT INTO %s (data) VALUES ('x')")
 	r := f.deploy("anna", version1, client.Options{Lease: long}, 0).replicas[0]
 	f.awaitLead(r)
 	f.wantService(f.part(0).stream, f.stream)

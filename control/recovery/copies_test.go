@@ -208,10 +208,10 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 		if _, err := c.Statements.ChangeNode(f.Ctx, "n4", state.NodeDraining, false); err != nil {
 			t.Fatal(err)
 		}
-		f.Start(3)
 		f.AwaitComplete(0, "s", 3)
 		s := f.Agree()
 		n4, _ := s.Node("n4")
+		f.Start(3) // it has yet to learn of the recovery, and to set its copy aside
 		f.Await("a connection", func() bool { return f.Alive(0)(n4.ID) })
 		_, err := c.Statements.ChangeNode(f.Ctx, "n4", state.NodeDropped, false)
 		if e := catalogtest.WantKind(t, err, engine.KindNodeInUse); e.Hint != catalog.HintOrphaned {

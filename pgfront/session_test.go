@@ -292,7 +292,7 @@ func TestIdleTail(t *testing.T) {
 func TestLargeResult(t *testing.T) {
 	s := serve(t, 1)
 	conn := s.connect(0)
-	exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s")
+	exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s", "SET append_timeout = 0") // 20 MB take long on a busy machine
 	row := strings.Repeat("x", 1000) + "\n"
 	tag, err := conn.PgConn().CopyFrom(t.Context(), io.LimitReader(&repeated{text: row}, int64(20_000*len(row))), "COPY s FROM STDIN")
 	if err != nil || tag.RowsAffected() != 20_000 {

@@ -152,10 +152,11 @@ func (f *Function) resolve(actual []OID, at int32) (*Function, error) {
 	return f, nil
 }
 
-// IsUUIDAlias reports whether a called function is uuid_generate_v4 of the extension uuid-ossp. Here that is another name of
-// gen_random_uuid.
+// IsUUIDAlias reports whether a called function is an extension's name for gen_random_uuid. The extension uuid-ossp has
+// uuid_generate_v4, and pgcrypto has its own gen_random_uuid in the schema public.
 func IsUUIDAlias(names []string) bool {
-	return slices.Equal(names, []string{"uuid_generate_v4"}) || slices.Equal(names, []string{"public", "uuid_generate_v4"})
+	is := func(alias ...string) bool { return slices.Equal(names, alias) }
+	return is("uuid_generate_v4") || is("public", "uuid_generate_v4") || is("public", "gen_random_uuid")
 }
 
 // FunctionName is the name by which package pgdata knows a called function.
@@ -167,8 +168,8 @@ func FunctionName(names []string) (string, bool) {
 		return names[0], true
 	case len(names) == 2 && names[0] == "pg_catalog":
 		return names[1], true
-	case len(names) == 2 && names[0] == "public" && (names[1] == "pg_stat_statements_reset" || names[1] == "gen_random_uuid"):
-		// These functions belong to extensions, whose schema is public.
+	case len(names) == 2 && names[0] == "public" && names[1] == "pg_stat_statements_reset":
+		// This function belongs to an extension, whose schema is public.
 		return names[1], true
 	case len(names) == 2 && (names[0] == "information_schema" || names[0] == "walle"):
 		return strings.Join(names, "."), true

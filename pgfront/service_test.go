@@ -32,6 +32,30 @@ func TestServiceNeedsVersion(t *testing.T) {
 	})
 }
 
+// TestStoredCommandNeedsVersion fails if the catalog stores a call that nodes of release 0.11 could not evaluate.
+func TestStoredCommandNeedsVersion(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		for _, version := range []state.ClusterVersion{state.Version13, state.Version14} {
+			conn := serveVersion(t, 1, version).connect(0)
+			exec(t, conn, "CREATE STREAM s (b bytea, n text)", "SELECT walle.command(b) FROM s")
+			for _, statement := range []string{
+				"CREATE STREAM t (b bytea CHECK (walle.command(b) IS NOT NULL))",
+				"ALTER STREAM s ADD CHECK (walle.command_name(b) <> '') NOT VALID",
+				"ALTER STREAM s ALTER n SET DEFAULT walle.command_name('x')",
+				"CREATE INDEX ON s (walle.command_name(b))",
+				"CREATE INDEX ON s (n) WHERE walle.command(b) IS NULL",
+			} {
+				if version == state.Version14 {
+					exec(t, conn, statement)
+					continue
+				}
+				_, err := conn.Exec(t.Context(), statement)
+				wantError(t, statement, err, "0A000")
+			}
+		}
+	})
+}
+
 // TestServiceSetting fails if the hint of a refused claim does not let a program in, or if a program that knows nothing of
 // services cannot get the setting from its connection string or its role.
 func TestServiceSetting(t *testing.T) {

@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"context"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -11,9 +13,9 @@ import (
 )
 
 // readChecks gives a new stream its checks.
-func readChecks(s Session, req *state.CreateRequest, defs []sql.CheckDef) error {
+func readChecks(ctx context.Context, s Session, req *state.CreateRequest, defs []sql.CheckDef) error {
 	for _, def := range defs {
-		check, err := defineCheck(s, def, req.Name, req.Schema)
+		check, err := defineCheck(ctx, s, def, req.Name, req.Schema)
 		if err != nil {
 			return err
 		}
@@ -26,15 +28,18 @@ func readChecks(s Session, req *state.CreateRequest, defs []sql.CheckDef) error 
 	return nil
 }
 
-func defineCheck(s Session, def sql.CheckDef, stream string, schema *state.Schema) (state.Check, error) {
+func defineCheck(ctx context.Context, s Session, def sql.CheckDef, stream string, schema *state.Schema) (state.Check, error) {
 	if def.Name != "" && hasConstraint(stream, schema, def.Name) {
 		return state.Check{}, errConstraintExists(stream, def.Name)
+	}
+	if err := checkStoredFunctions(ctx, s, def.Condition); err != nil {
+		return state.Check{}, err
 	}
 	return rowrule.DefineCheck(s.Planner(), def, stream, schema)
 }
 
-func (e *columnsEdit) addCheck(def sql.CheckDef) error {
-	check, err := defineCheck(e.session, def, e.stream, e.schema)
+func (e *columnsEdit) addCheck(ctx context.Context, def sql.CheckDef) error {
+	check, err := defineCheck(ctx, e.session, def, e.stream, e.schema)
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,10 @@ func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]state.
 }
 
 func readDefault(ctx context.Context, s Session, c *state.Column, node *pg_query.Node) error {
-	var err error
+	err := checkStoredFunctions(ctx, s, node)
+	if err != nil {
+		return err
+	}
 	if sql.IsConstant(node) {
 		err = readConstantDefault(ctx, s, c, node)
 		if text, ok := maybeZonedDefault(s, *c, node); ok && err == nil {

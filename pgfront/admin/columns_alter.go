@@ -170,7 +170,7 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 	case a.Verb == sql.AddKey:
 		return e.addKey(a)
 	case a.Verb == sql.AddCheck:
-		return e.addCheck(a.Check)
+		return e.addCheck(ctx, a.Check)
 	case a.Verb == sql.DropCheck, a.Verb == sql.ValidateCheck:
 		return e.changeCheck(a)
 	case e.schema.IsSystem(a.Name) && a.Verb == sql.DropColumn:

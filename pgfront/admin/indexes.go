@@ -32,6 +32,9 @@ func CreateIndex(ctx context.Context, s Session, stmt *sql.CreateIndex) error {
 	if stmt.Unique != nil {
 		return createUniqueIndex(ctx, s, stmt, d)
 	}
+	if err := checkStoredFunctions(ctx, s, append(slices.Clip(stmt.Values), stmt.Where)...); err != nil {
+		return err
+	}
 	parts, err := s.Cluster().Indexes.Define(ctx, s.Planner(), stmt, d)
 	if err != nil {
 		return sql.Located(stmt, err)

@@ -117,7 +117,7 @@ func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt
 		err = readKeys(s, req, stmt)
 	}
 	if err == nil {
-		err = cmp.Or(checkKeyNotNull(s, req.Schema, stmt.Columns), readCounter(s, req, stmt.Columns), readChecks(s, req, stmt.Checks))
+		err = cmp.Or(checkKeyNotNull(s, req.Schema, stmt.Columns), readCounter(s, req, stmt.Columns), readChecks(ctx, s, req, stmt.Checks))
 	}
 	return cmp.Or(err, rowcodec.Check(req.Schema), CheckLease(req.Lease, req.MaxLease),
 		checkRetries(req.RowRetries, req.Schema), checkExpiringKeys(req.ExpiringKeys, req.Schema),

@@ -2,10 +2,13 @@ package sql
 
 import (
 	"iter"
+	"strings"
 
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/walle-log/walle/query/syntax"
 )
 
 // nodesOf returns the nodes of a tree that have type T, parents before their descendants.
@@ -42,6 +45,14 @@ func allBelow(m protoreflect.Message, visit func(protoreflect.Message) bool) boo
 		return more
 	})
 	return more
+}
+
+// CalledFunctions returns the functions that an expression calls, each with its schema if the call names one.
+func CalledFunctions(e *pg_query.Node) (names []string) {
+	for call := range nodesOf[*pg_query.FuncCall](e) {
+		names = append(names, strings.Join(syntax.Names(call.Funcname), "."))
+	}
+	return names
 }
 
 // HasParams reports whether an expression has a parameter.

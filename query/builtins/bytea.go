@@ -108,10 +108,11 @@ func unknownEncoding(name string) error {
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "unrecognized encoding: \"%s\"", name)
 }
 
-// wrapLines breaks base64 after 76 characters, as MIME does.
+// wrapLines breaks base64 after 76 characters, as MIME does. As in PostgreSQL, a full last line gets a line feed too,
+// unless it ends in padding.
 func wrapLines(s string) string {
 	var b strings.Builder
-	for len(s) > 76 {
+	for len(s) >= 76 && s[75] != '=' {
 		b.WriteString(s[:76])
 		b.WriteByte('\n')
 		s = s[76:]

@@ -344,13 +344,13 @@ func stripNulls(j *datum.JSON) *datum.JSON {
 	return out
 }
 
-// setPath is jsonb_set and jsonb_insert.
-func setPath(j *datum.JSON, path []Value, value *datum.JSON, create, insert, after bool) (*datum.JSON, error) {
+// setPath is jsonb_set and jsonb_insert. The parameter position is that of path[0] in the whole path, counted from 1.
+func setPath(j *datum.JSON, path []Value, position int, value *datum.JSON, create, insert, after bool) (*datum.JSON, error) {
 	if len(path) == 0 {
 		return j, nil
 	}
 	if path[0].IsNull() {
-		return nil, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "path element at position 1 is null")
+		return nil, pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "path element at position %d is null", position)
 	}
 	key, last := path[0].Str(), len(path) == 1
 	out := &datum.JSON{Kind: j.Kind, Keys: slices.Clone(j.Keys), Elems: slices.Clone(j.Elems)}
@@ -368,20 +368,20 @@ func setPath(j *datum.JSON, path []Value, value *datum.JSON, create, insert, aft
 		}
 		var err error
 		if !last {
-			value, err = setPath(have, path[1:], value, create, insert, after)
+			value, err = setPath(have, path[1:], position+1, value, create, insert, after)
 		}
 		out.Elems[slices.Index(out.Keys, key)] = value
 		return out, err
 	case datum.JSONArray:
-		return setElement(out, path, value, create, insert, after)
+		return setElement(out, path, position, value, create, insert, after)
 	}
 	return j, nil
 }
 
-func setElement(out *datum.JSON, path []Value, value *datum.JSON, create, insert, after bool) (*datum.JSON, error) {
+func setElement(out *datum.JSON, path []Value, position int, value *datum.JSON, create, insert, after bool) (*datum.JSON, error) {
 	at, err := strconv.Atoi(strings.TrimSpace(path[0].Str()))
 	if err != nil {
-		return nil, pgerror.Newf(pgerrcode.InvalidTextRepresentation, "path element at position 1 is not an integer: \"%s\"", path[0].Str())
+		return nil, pgerror.Newf(pgerrcode.InvalidTextRepresentation, "path element at position %d is not an integer: \"%s\"", position, path[0].Str())
 	}
 	n := len(out.Elems)
 	if at < 0 {
@@ -389,7 +389,7 @@ func setElement(out *datum.JSON, path []Value, value *datum.JSON, create, insert
 	}
 	switch inside := at >= 0 && at < n; {
 	case len(path) > 1 && inside:
-		out.Elems[at], err = setPath(out.Elems[at], path[1:], value, create, insert, after)
+		out.Elems[at], err = setPath(out.Elems[at], path[1:], position+1, value, create, insert, after)
 	case len(path) > 1:
 	case insert:
 		at = min(max(at, 0), n)
@@ -425,7 +425,7 @@ func changed(v []Value, create, insert, after bool) (Value, error) {
 	case len(v[0].JSON().Elems) == 0 && !create && !insert:
 		return v[0], nil
 	}
-	j, err := setPath(v[0].JSON(), path, v[2].JSON(), create, insert, after)
+	j, err := setPath(v[0].JSON(), path, 1, v[2].JSON(), create, insert, after)
 	return jsonValue(datum.JSONBOID, j), err
 }
 

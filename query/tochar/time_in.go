@@ -170,7 +170,7 @@ func (p *timeParser) setMode(key string) error {
 	switch key {
 	case "ID", "IDDD", "IW", "IYYY", "IYY", "IY", "I":
 		mode = "iso"
-	case "CC", "DDD", "DD", "D", "MM", "MONTH", "MON", "RM", "WW", "W", "Y,YYY", "YYYY", "YYY", "YY", "Y":
+	case "DDD", "DD", "D", "MM", "MONTH", "MON", "RM", "WW", "W", "Y,YYY", "YYYY", "YYY", "YY", "Y":
 		mode = "calendar"
 	default:
 		return nil

@@ -54,6 +54,7 @@ var literals = map[datum.OID][]string{
 var (
 	scalarTypes = []datum.OID{
 		datum.BoolOID, datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.Float4OID, datum.Float8OID, datum.NumericOID, datum.TextOID,
+		datum.VarcharOID, datum.BPCharOID, datum.NameOID, datum.ByteaOID, datum.DateOID, datum.TimeOID, datum.TimestampOID,
 		datum.TimestamptzOID, datum.IntervalOID, datum.JSONOID, datum.JSONBOID, datum.UUIDOID, datum.OIDOID,
 	}
 	elementTypes = []datum.OID{

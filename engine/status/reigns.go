@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -42,7 +43,7 @@ func (in *Inspector) Reigns(ctx context.Context, id replication.StreamID, config
 
 // FindReigns is Reigns for many streams. It asks each member about many of them in one call.
 func (in *Inspector) FindReigns(ctx context.Context, searches []ReignSearch) {
-	asking, cancel := context.WithTimeout(ctx, in.cfg.Timeout())
+	asking, cancel := progress.WithTimeout(ctx, in.cfg.Timeout())
 	defer cancel()
 	byNode := make(map[replication.NodeID][]*ReignSearch)
 	for i := range searches {

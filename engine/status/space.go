@@ -3,7 +3,6 @@ package status
 import (
 	"context"
 	"fmt"
-	"maps"
 	"sync"
 	"time"
 
@@ -38,23 +37,20 @@ type spaceSeen struct {
 func (in *Inspector) Spaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
 	ctx, cancel := context.WithTimeout(ctx, spaceTimeout)
 	defer cancel()
-	return in.spacesOf(ctx, nodes)
+	return in.spacesOf(ctx, nodes, true)
 }
 
-// AwaitSpaces is like Spaces, but waits for answers until ctx ends. It first forgets the cached failures to answer,
-// since a node that was too slow for Spaces may still answer in time here.
+// AwaitSpaces is like Spaces, but waits for answers until ctx ends. It ignores the cached failures to answer, since a
+// node that was too slow for Spaces may still answer in time here.
 func (in *Inspector) AwaitSpaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
-	in.mu.Lock()
-	maps.DeleteFunc(in.spaces, func(_ replication.NodeID, seen spaceSeen) bool { return !seen.Known })
-	in.mu.Unlock()
-	return in.spacesOf(ctx, nodes)
+	return in.spacesOf(ctx, nodes, false)
 }
 
-func (in *Inspector) spacesOf(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
+func (in *Inspector) spacesOf(ctx context.Context, nodes []replication.NodeID, reusesFailures bool) []NodeSpace {
 	list := make([]NodeSpace, len(nodes))
 	var asking sync.WaitGroup
 	for i, n := range nodes {
-		asking.Go(func() { list[i] = in.spaceOf(ctx, n) })
+		asking.Go(func() { list[i] = in.spaceOf(ctx, n, reusesFailures) })
 	}
 	asking.Wait()
 	return list
@@ -82,14 +78,14 @@ func (in *Inspector) DiskUsage(id replication.StreamID) (bytes uint64, ok bool, 
 	return bytes, true, nil
 }
 
-func (in *Inspector) spaceOf(ctx context.Context, n replication.NodeID) NodeSpace {
+func (in *Inspector) spaceOf(ctx context.Context, n replication.NodeID, reusesFailures bool) NodeSpace {
 	if n == in.cfg.Self {
 		return NodeSpace{Node: n, Known: true, Space: in.cfg.Storage.Space()}
 	}
 	in.mu.Lock()
 	seen, ok := in.spaces[n]
 	in.mu.Unlock()
-	if ok && in.cfg.Clock.Now().Sub(seen.at) < spaceAge {
+	if ok && (seen.Known || reusesFailures) && in.cfg.Clock.Now().Sub(seen.at) < spaceAge {
 		return seen.NodeSpace
 	}
 	space, err := spaceCall.Call(ctx, in.cfg.Peers, n, rpc.None{})

@@ -46,10 +46,11 @@ func newChainLookup(n *joinNode, scan *scanNode, side int) *chainLookup {
 // row's values.
 func (n *joinNode) maybeOpenChained(r *run, outer *frame) (_ Rows, ok bool, err error) {
 	it := &chainRows{node: n, lookup: n.steady.chain, f: frame{outer: outer, run: r}}
-	scan, err := it.openScan()
-	if err != nil {
+	if it.found, err = n.input(n.steady.side).open(r, outer); err != nil {
 		return nil, false, err
 	}
+	lowest, _ := below(it.found, nil, nil)
+	scan, _ := lowest.(*scanRows)
 	isIndexed := func(c comparison) bool { return c.op == "=" && scan.locator(nil).finds(c) }
 	if scan == nil || !slices.ContainsFunc(it.lookup.comparisons, isIndexed) {
 		return nil, false, it.found.Close()
@@ -61,8 +62,7 @@ func (n *joinNode) maybeOpenChained(r *run, outer *frame) (_ Rows, ok bool, err 
 	return it, true, nil
 }
 
-// chainRows returns the rows of a step that bypasses the join. The other side usually has one row, but a set-returning
-// function may turn that into several.
+// chainRows returns the rows of a step that bypasses the join. The other side has at most one row: see markSteady.
 type chainRows struct {
 	base
 	node   *joinNode
@@ -70,44 +70,32 @@ type chainRows struct {
 	f      frame
 
 	other   Rows
-	found   Rows      // the scan's rows for the other side's current row
-	unread  *scanRows // the scan below the field found; nil once lookUp has used it
-	matched bool      // the other side's current row has been returned, either matched or padded
-}
-
-func (it *chainRows) openScan() (*scanRows, error) {
-	found, err := it.node.input(it.node.steady.side).open(it.f.run, it.f.outer)
-	if err != nil {
-		return nil, err
-	}
-	it.found = found
-	lowest, _ := below(found, nil, nil)
-	scan, _ := lowest.(*scanRows)
-	return scan, nil
+	found   Rows      // the scan's rows for the other side's row
+	unread  *scanRows // the scan below the field found; nil once lookUp has narrowed it
+	matched bool      // the other side's row has been returned, either matched or padded
 }
 
 func (it *chainRows) Next(ctx context.Context) bool {
-	for scanSide := it.node.steady.side; it.err == nil; {
-		switch {
-		case it.unread == nil && it.found.Next(ctx):
-			copy(it.columnsOf(scanSide), it.found.Row())
-			if it.satisfiesConds() {
-				it.matched = true
-				return true
-			}
-		case it.found.Err() != nil:
-			return it.fail(it.found.Err())
-		case it.unread == nil && !it.matched && it.node.preserves(1-scanSide):
-			clear(it.columnsOf(scanSide))
-			it.matched = true
-			return true
-		case it.other.Next(ctx):
-			it.err = it.lookUp()
-		default:
+	if it.unread != nil {
+		if !it.other.Next(ctx) {
 			return it.fail(it.other.Err())
 		}
+		it.err = it.lookUp()
 	}
-	return false
+	scanSide := it.node.steady.side
+	for it.err == nil && it.found.Next(ctx) {
+		copy(it.columnsOf(scanSide), it.found.Row())
+		if it.satisfiesConds() {
+			it.matched = true
+			return true
+		}
+	}
+	if err := cmp.Or(it.err, it.found.Err()); err != nil || it.matched || !it.node.preserves(1-scanSide) {
+		return it.fail(err)
+	}
+	clear(it.columnsOf(scanSide))
+	it.matched = true
+	return true
 }
 
 // columnsOf returns a side's part of the joined row.
@@ -118,19 +106,11 @@ func (it *chainRows) columnsOf(side int) []Value {
 	return it.row[it.node.leftWidth:]
 }
 
-// lookUp narrows a new scan to the candidates for the current row of the other side.
-func (it *chainRows) lookUp() (err error) {
+// lookUp narrows the scan to the candidates for the row of the other side.
+func (it *chainRows) lookUp() error {
 	scan := it.unread
-	if scan == nil {
-		if err := it.found.Close(); err != nil {
-			return err
-		}
-		if scan, err = it.openScan(); err != nil {
-			return err
-		}
-	}
 	copy(it.columnsOf(1-it.node.steady.side), it.other.Row())
-	it.f.row, it.unread, it.matched = it.row, nil, false
+	it.f.row, it.unread = it.row, nil
 	if scan.mayNarrow() {
 		var all selection
 		for _, c := range it.lookup.comparisons {

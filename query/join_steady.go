@@ -57,9 +57,23 @@ func (n *recursiveNode) markSteady() {
 		keyVaries := slices.ContainsFunc(join.keys, func(k joinKey) bool { return readsOuter(k.left) || readsOuter(k.right) })
 		other := inputs[1-side]
 		if !keyVaries && hasStep(other, isWorkTable) && !hasScan(other, func(*scanNode) bool { return true }) {
-			join.steady = &steadyScan{scan, side, n.of, newChainLookup(join, scan, side)}
+			join.steady = &steadyScan{scan: scan, side: side, of: n.of}
+			if !hasStep(other, n.mayAddRows) {
+				join.steady.chain = newChainLookup(join, scan, side)
+			}
 		}
 	}
+}
+
+// mayAddRows reports whether a part of the recursive step may turn a single row of the previous step into several.
+func (n *recursiveNode) mayAddRows(p planNode) bool {
+	switch p := p.(type) {
+	case *workTableNode:
+		return p.of != n.of
+	case rowStep:
+		return false
+	}
+	return true
 }
 
 // maybeOpenStep returns the rows of a recursive step that can avoid starting the join again. For any other step, ok is

@@ -14,11 +14,16 @@ import (
 //
 // The steps move one at a time, the lowest first. A subquery reads the enclosing row by the positions of its columns, so
 // the lower projection leaves the input's columns in their places, and appends the keys.
+//
+// A sort keeps its rows in memory or in files, so the move must not make those rows larger than the subqueries require.
+// The lower projection therefore also computes expressions such as length(body), and replaces the columns that are no
+// longer needed by nulls.
 
 // chooser is a step that returns some rows of its input unchanged, and looks only at a few of their columns.
 type chooser struct {
-	keys   []expr // the columns that it looks at
-	counts []expr // LIMIT and OFFSET; either may be nil
+	keys   []expr    // the columns that it looks at
+	counts []expr    // LIMIT and OFFSET; either may be nil
+	needed columnSet // the columns of its input that it or the steps above it read
 	// The function over returns a copy of the step with another input, given the columns that hold the keys in that
 	// input.
 	over func(input planNode, keys []expr) planNode
@@ -94,7 +99,7 @@ func (c chooser) into(p planNode) planNode {
 }
 
 // The method past rewrites the chooser in terms of the input of p. ok is true only if p returns one row for each input
-// row, and computes none of the keys.
+// row, and computes none of the keys. A chooser that keeps rows does not pass a projection that may shrink them.
 func (c chooser) past(p planNode) (_ chooser, ok bool) {
 	switch n := p.(type) {
 	case *dropColumnsNode:
@@ -103,35 +108,61 @@ func (c chooser) past(p planNode) (_ chooser, ok bool) {
 		return c, !slices.ContainsFunc(c.counts, func(e expr) bool { return e != nil && !isFixedInRun(e) })
 	case *projectNode:
 		c.keys = mapped(c.keys, func(key expr) expr { return n.exprs[key.(*column).index] })
-		return c, onlyColumns(c.keys)
+		c.needed = n.needs(c.needed)
+		return c, onlyColumns(c.keys) && (len(c.keys) == 0 || !slices.ContainsFunc(n.exprs, mayShrink))
 	}
 	return c, false
 }
 
-// split divides a projection in two: the keys are computed before the chooser, and the other columns afterwards. It
-// returns nil unless one of those other columns has a correlated subquery.
+// mayShrink reports whether e computes a value from a column whose values may be large.
+func mayShrink(e expr) bool {
+	mayBeLarge := func(e expr) bool { c, ok := e.(*column); return ok && datum.TypeSize(c.t) < 0 }
+	return !mayBeLarge(e) && contains(e, mayBeLarge)
+}
+
+// split divides a projection in two: the columns with a correlated subquery are computed after the chooser, and the
+// others before it. It returns nil unless there is such a column that is not a key.
 func (c chooser) split(n *projectNode) planNode {
-	late := slices.Clone(n.exprs)
-	for _, key := range c.keys {
-		late[key.(*column).index] = nil
+	isKey := columnSet{}.with(c.keys...)
+	late, postpones := make([]expr, len(n.exprs)), false // late is nil for the columns that are computed early
+	for i, e := range n.exprs {
+		_, isColumn := e.(*column)
+		switch {
+		case isKey.has(i):
+		case !c.needed.has(i):
+			late[i] = newConstant(datum.Null, e.typ())
+		case correlates(e):
+			late[i], postpones = e, true
+		case isColumn || isFixed(e) || len(c.keys) == 0:
+			late[i] = e
+		}
 	}
-	if !slices.ContainsFunc(late, correlates) {
+	if !postpones {
 		return nil
 	}
 	if len(c.keys) == 0 {
 		return &projectNode{input: c.over(n.input, nil), exprs: late}
 	}
 	var early []expr
-	for i := range (columnSet{}).with(late...) {
-		early = append(early, &column{index: i, t: datum.UnknownOID, typmod: -1})
+	for i, isRead := range (columnSet{}).with(late...) {
+		if isRead {
+			early = append(early, &column{index: i, t: datum.UnknownOID, typmod: -1})
+		} else {
+			early = append(early, newConstant(datum.Null, datum.UnknownOID))
+		}
 	}
-	keys := mapped(c.keys, func(e expr) expr {
+	for _, e := range c.keys {
 		key := *e.(*column)
 		if at := key.index; late[at] == nil {
 			key.index, early = len(early), append(early, n.exprs[at])
 			late[at] = &key
 		}
-		return late[e.(*column).index]
-	})
+	}
+	for i, e := range n.exprs {
+		if late[i] == nil {
+			late[i], early = &column{index: len(early), t: e.typ(), typmod: -1}, append(early, e)
+		}
+	}
+	keys := mapped(c.keys, func(key expr) expr { return late[key.(*column).index] })
 	return &projectNode{input: c.over(&projectNode{input: n.input, exprs: early}, keys), exprs: late}
 }

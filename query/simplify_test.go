@@ -208,3 +208,22 @@ func TestPostponedSubqueries(t *testing.T) {
 		c.check(t, Env{})
 	}
 }
+
+// TestPostponingKeepsRowsSmall fails if a sort keeps a large column that the select list has reduced, or does not use.
+func TestPostponingKeepsRowsSmall(t *testing.T) {
+	const (
+		next = "(select entry_id from s where entry_id = k + 1)"
+		rows = " from (select repeat('a', 20000) || g as body, g as k from generate_series(1, 50) g offset 0) d where body like 'a%'"
+	)
+	for _, sql := range []string{
+		"select distinct on (k) k, length(body), " + next + rows + " order by k",
+		"select distinct on (k) k, " + next + rows + " order by k",
+		"select length(body), n from (select *, " + next + " as n" + rows + ") v order by k limit 45",
+		"select n from (select *, " + next + " as n" + rows + ") v order by k limit 45",
+	} {
+		env, grown := spilling(t, memResolver{streams: []*memStream{newMemStream("s", 1, 100)}})
+		if a := ask(env, sql); a.err != nil || *grown > 0 {
+			t.Errorf("%s\n%d files, %v", sql, *grown, a.err)
+		}
+	}
+}

@@ -87,6 +87,7 @@ func TestReach(t *testing.T) {
 				want   *segment.Range
 			}{
 				{first: First{Count: 10}, want: upTo(values[9])},
+				{first: First{Count: 10, Filtered: true}, want: upTo(values[9])},
 				{first: First{Count: 3, Greatest: true, NullsFirst: true},
 					want: &segment.Range{Low: segment.Rank{values[len(values)-3]}, High: segment.MaxRank, Null: true}},
 				{filter: between(values[500], math.MaxUint64), first: First{Count: 20}, want: upTo(values[519])},
@@ -100,6 +101,39 @@ func TestReach(t *testing.T) {
 				got, ok := x.Reach(f.Context(), req, engine.Bounds{First: 1, Commit: scatteredEntries}, c.first)
 				if ok != (c.want != nil) || ok && got != *c.want {
 					t.Errorf("case %d: got %v, %t; want %v", i, got, ok, c.want)
+				}
+			}
+		}
+	})
+}
+
+// TestReachOfOrderedValues fails if a reader with a filter gets a reach although its scan begins with the first values, or
+// gets none although its scan ends with them.
+func TestReachOfOrderedValues(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		for _, rises := range []bool{true, false} {
+			f, ordered := newFixture(t, 1, t.TempDir()), scattered
+			ordered.NewEvaluator = func(context.Context) Evaluator {
+				return func(e *replication.Entry, v *segment.Value) {
+					*v = segment.Value{Rank: segment.Rank{uint64(e.ID) / 3}, HasRank: true}
+					if !rises {
+						v.Rank[0] = scatteredEntries/3 - v.Rank[0]
+					}
+				}
+			}
+			f.open(t.TempDir(), 256)
+			f.index.others.keep(map[replication.StreamID][]Definition{testStream: {ordered}})
+			for range 5 {
+				f.append(scatteredEntries/5, 400)
+				f.index.others.round()
+			}
+			for _, filter := range []Filter{{}, between(1000, 5000)} {
+				for _, first := range []First{{}, {Filtered: true}, {Greatest: true}, {Greatest: true, Filtered: true}} {
+					first.Index, first.Count = testIndex, 20
+					req := Request{ReadRequest: engine.ReadRequest{Stream: testStream, Config: f.config}, Filter: &filter}
+					if _, ok := f.index.Reach(f.Context(), req, engine.Bounds{First: 1, Commit: scatteredEntries}, first); ok == (rises && first.Filtered) {
+						t.Errorf("rises %t, %+v in %v: got a reach: %t", rises, first, filter.Range, ok)
+					}
 				}
 			}
 		}

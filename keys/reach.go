@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"iter"
+	"math"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/rpc"
@@ -18,6 +19,9 @@ type First struct {
 	Count      int
 	Greatest   bool // the order begins with the greatest value
 	NullsFirst bool
+	// Filtered says that the reader may drop some entries, and so may need several reaches. It gets none if the first
+	// entries come first in the log, or last for Greatest. Reading on from that end finds the wanted entries at once.
+	Filtered bool
 }
 
 const (
@@ -99,6 +103,9 @@ func (x *Index) reach(ctx context.Context, q reachQuestion) *segment.Range {
 	if !own.searchSorted(ctx, segments, among, ranks.add) || ranks.records < reachMargin*q.Count || len(ranks.list) < q.Count {
 		return nil
 	}
+	if q.Filtered && !ranks.isScattered {
+		return nil
+	}
 	reach := ranks.reach()
 	// Besides the wanted entries, a look-up of the reach reads the entries that tie with them, and all entries that
 	// the index cannot rule out. Give up if those are too many.
@@ -147,13 +154,21 @@ type firstRanks struct {
 	within  segment.Range  // the range to search; it shrinks to the reach once enough records were found
 	list    []segment.Rank // in the wanted order; at most Count
 	records int            // how many records were found within the range
+
+	// The span early has the first few entries that a scan of the range would read; it is the zero span until a segment
+	// has a record in the range. isScattered says that one of the collected ranks belongs to an entry outside that span.
+	early       span
+	isScattered bool
 }
 
 // add collects the first ranks of one segment, considering only the entries in the span some. It gives up, and returns
 // false, if it has to pass too many records of entries outside that span, such as trimmed entries.
-func (f *firstRanks) add(r *segment.Reader, _ segment.Segment, some span) bool {
+func (f *firstRanks) add(r *segment.Reader, seg segment.Segment, some span) bool {
 	begin, end := r.Locate(&f.within)
 	f.records += end - begin
+	if f.Filtered && f.early == (span{}) && begin < end {
+		f.findEarly(r, seg, some)
+	}
 	taken := make([]segment.Rank, 0, min(end-begin, f.Count))
 	for passed := 0; passed < end-begin && len(taken) < f.Count; passed++ {
 		if passed == reachShare*f.Count {
@@ -164,7 +179,7 @@ func (f *firstRanks) add(r *segment.Reader, _ segment.Segment, some span) bool {
 			at = end - 1 - passed
 		}
 		if rank, id := r.Sorted(at); some.has(id) {
-			taken = append(taken, rank)
+			taken, f.isScattered = append(taken, rank), f.isScattered || !f.early.has(id)
 		}
 	}
 	f.merge(taken)
@@ -172,6 +187,16 @@ func (f *firstRanks) add(r *segment.Reader, _ segment.Segment, some span) bool {
 		f.within = f.within.Intersect(f.reach())
 	}
 	return true
+}
+
+// findEarly sets f.early, which begins with the first block of the segment that has a value in the range.
+func (f *firstRanks) findEarly(r *segment.Reader, seg segment.Segment, some span) {
+	order, values := direction(f.Greatest), segment.Range{Low: f.within.Low, High: f.within.High}
+	r.Overlapping(values, some.low, some.high, f.Greatest, func(from, to replication.EntryID) bool {
+		onwards := (!order).upTo(span{1, math.MaxInt64}, order.start(span{from, to}))
+		f.early = order.head(onwards, seg.Summarized+reachMargin*f.Count)
+		return false
+	})
 }
 
 // merge merges more ranks into f.list, and keeps the first Count. The new ranks must already be in the wanted order.

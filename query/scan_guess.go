@@ -12,6 +12,7 @@ func (it *scanRows) guessHorizon(h *scanHorizon) {
 		return
 	}
 	first := relation.First{Index: x, Count: h.of.rows, Greatest: h.key.desc, NullsFirst: it.nullsFirst(h.key)}
+	first.Filtered = it.filter != nil
 	reach := log.Reach(it.f.run.Ctx, it.spec, it.spans, first)
 	if reach == nil {
 		return

@@ -59,7 +59,8 @@ func (v *streamView) Reach(ctx context.Context, spec relation.ScanSpec, spans []
 		return nil
 	}
 	ranks, ok := r.reader.Keys.Reach(ctx, r.filtered(ctx, req, &spec), v.pin.Bounds, keys.First{
-		Index: segment.Fingerprint(first.Index.Fingerprint), Count: first.Count, Greatest: first.Greatest, NullsFirst: first.NullsFirst})
+		Index: segment.Fingerprint(first.Index.Fingerprint), Count: first.Count, Greatest: first.Greatest, NullsFirst: first.NullsFirst,
+		Filtered: first.Filtered})
 	if !ok {
 		return nil
 	}

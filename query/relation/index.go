@@ -76,6 +76,7 @@ type First struct {
 	Count      int
 	Greatest   bool // the order begins with the greatest value
 	NullsFirst bool
+	Filtered   bool // the scan may drop some of the first entries
 }
 
 // Reach is a range of an index's values, from the start of an order up to a limit. It is an interface because the

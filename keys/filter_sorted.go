@@ -5,8 +5,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// recordsPerEntry is how many records of a sorted list are read in the time that it takes to scan one small entry.
-const recordsPerEntry = 16
+const (
+	// recordsPerEntry is how many records of a sorted list are read in the time that it takes to scan one small entry.
+	recordsPerEntry = 16
+	// fewRecords is a number of records that are read faster than the summaries are searched.
+	fewRecords = 64
+)
 
 // appendSorted is appendRanked for a segment with a sorted list.
 //
@@ -27,7 +31,7 @@ func (q *sifting) appendSorted(found []span, r *segment.Reader, wanted segment.R
 	count := end - begin
 	cost := count * (denseShare + count/q.enough/recordsPerEntry) // in scanned entries
 	switch {
-	case count == 0:
+	case count <= fewRecords && !listsAny(r, begin, end, among):
 		return found
 	case count > fewSearches && !summariesLeave(r, wanted, among, cost):
 		return q.appendRanked(found, r, wanted, among)
@@ -44,6 +48,17 @@ func (q *sifting) appendSorted(found []span, r *segment.Reader, wanted segment.R
 		q.endPart(listed.part)
 	}
 	return appendSingles(found, listed.ids)
+}
+
+// listsAny reports whether one of the records begin..end-1 belongs to an entry in the span among. That is often not so
+// for the greatest values of a rising index, since the window of the newest entries takes their entries out of among.
+func listsAny(r *segment.Reader, begin, end int, among span) bool {
+	for i := begin; i < end; i++ {
+		if _, id := r.Sorted(i); among.has(id) {
+			return true
+		}
+	}
+	return false
 }
 
 // summariesLeave reports whether the summaries would leave more than the given number of entries to scan. It counts

@@ -48,6 +48,9 @@ type window struct {
 	covered span
 	hashes  []segment.Hash  // the hash of each entry
 	values  []segment.Value // the value of each entry, if the index stores ranks for range searches
+	// The entries from the id rising to the end of the window all have ranks, and those ranks rise strictly. The id may lie
+	// before the window. It lies behind the window if the last entry has no rank.
+	rising replication.EntryID
 }
 
 var noWindow = window{covered: span{1, 0}}
@@ -136,11 +139,11 @@ func (s *stream) forgetNewest() {
 func (n *newest) from(edition node.Edition, low replication.EntryID) window {
 	w := n.now.Load()
 	if w == nil || w.edition != edition || low > w.covered.high {
-		return window{edition: edition, covered: span{low, low - 1}}
+		return window{edition: edition, covered: span{low, low - 1}, rising: low}
 	}
 	low = max(low, w.covered.low) // another look-up may have seen a later segment
 	old := int(low - w.covered.low)
-	return window{edition, span{low, w.covered.high}, w.hashes[old:], w.values[min(old, len(w.values)):]}
+	return window{edition, span{low, w.covered.high}, w.hashes[old:], w.values[min(old, len(w.values)):], w.rising}
 }
 
 // extend adds entries to the window, up to the id that the parameter to gives. An entry that the picker cannot read is
@@ -173,9 +176,15 @@ func (w *window) add(v *segment.Value, ranks bool) {
 	}
 	w.covered.high++
 	w.hashes = append(w.hashes, hash)
-	if ranks {
-		w.values = append(w.values, *v)
+	if !ranks {
+		return
 	}
+	if !v.HasRank || v.Failed {
+		w.rising = w.covered.high + 1
+	} else if last := len(w.values) - 1; last < 0 || v.Rank.Compare(w.values[last].Rank) <= 0 {
+		w.rising = w.covered.high
+	}
+	w.values = append(w.values, *v)
 }
 
 // appendHashed appends to ids the entries that may have one of the hashes, in ascending order. It considers only the
@@ -199,11 +208,11 @@ func (w *window) find(f *Filter, among span) (found []span) {
 	if among.empty() {
 		return nil
 	}
-	for _, id := range w.appendHashed(nil, f.Hashes, among) {
-		found = append(found, span{id, id})
+	if f.Kind == Equal {
+		return appendSingles(nil, w.appendHashed(nil, f.Hashes, among))
 	}
-	for id := among.low; f.Kind == Within && id <= among.high; id++ {
-		if !f.Range.Has(&w.values[id-w.covered.low]) {
+	for id := among.low; id <= among.high; id++ {
+		if v := &w.values[id-w.covered.low]; !v.Failed && !f.Range.Has(v) {
 			continue
 		}
 		if last := len(found) - 1; last >= 0 && found[last].high+1 == id {

@@ -29,20 +29,14 @@ func (x *Index) Proves(ctx context.Context, req engine.ReadRequest, bounds engin
 	}
 	latest := span{s.rest.high + 1 - replication.EntryID(claim.Count), s.rest.high}
 	w := own.window(ctx, &s.req.ReadRequest, indexed, latest)
-	if len(w.values) == 0 || latest.within(w.covered) != latest {
+	// A lower rank proves that a value is lower. Equal ranks prove nothing, since different values may share a rank.
+	if len(w.values) == 0 || latest.within(w.covered) != latest || latest.low < w.rising {
 		return false
 	}
-	// A lower rank proves that a value is lower. Equal ranks prove nothing, since different values may share a rank.
-	notLess := Filter{Kind: Within, Index: claim.Index, Range: segment.Range{High: segment.MaxRank, Null: claim.NoNulls}}
-	for id := latest.high; id >= latest.low; id-- {
-		v := &w.values[id-w.covered.low]
-		if !v.HasRank || v.Failed || (id < latest.high && notLess.Range.Has(v)) {
-			return false
-		}
-		notLess.Range.Low = v.Rank
-	}
-	// notLess now begins at the lowest rank of the latest entries. The index must have no earlier candidate for it.
-	earlier := span{s.rest.low, latest.low - 1}
+	// The entries before the rise must have no candidate for the lowest rank of the latest entries, or for a higher one.
+	lowest := w.values[latest.low-w.covered.low].Rank
+	notLess := Filter{Kind: Within, Index: claim.Index, Range: segment.Range{Low: lowest, High: segment.MaxRank, Null: claim.NoNulls}}
+	earlier := span{s.rest.low, w.rising - 1}
 	q := sifting{scan: s, part: earlier, enough: 1}
 	return len(q.find(ctx, &notLess, earlier)) == 0 && q.part == earlier
 }

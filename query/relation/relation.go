@@ -95,11 +95,12 @@ type Pending interface {
 	CountPending(ctx context.Context, spec ScanSpec) (RangeCount, error)
 }
 
-// Rising is implemented by the view of a stream whose indexes can show that a value rises along the log.
+// Rising is implemented by the view of a stream. It uses an index to prove that the stream's last entries have the
+// greatest values of an indexed expression, as is usual for a timestamp or a counter.
 type Rising interface {
-	// MaybeLatest examines the last count entries of the stream. If they have the greatest values of an index with
-	// ranks, in rising order and without ties, it returns the id of the first of them. If noNulls is true, it also
-	// requires that no entry has a null. It does not count as a read.
+	// MaybeLatest examines the last count entries of the stream. If they have the greatest values of the index x, in
+	// ascending order and without ties, it returns the id of the first of them. x must support range searches
+	// (Index.Ranks). If noNulls is true, it also requires that no entry has a null. It does not count as a read.
 	MaybeLatest(ctx context.Context, x *Index, count int, noNulls bool) (first int64, ok bool)
 }
 

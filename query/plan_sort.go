@@ -209,7 +209,7 @@ func (n *sortNode) open(r *run, outer *frame) (Rows, error) {
 	}
 }
 
-// read reads the input once. It returns either the sorted rows, or a wider horizon with which the input must be read
+// read reads the input once. It returns either the sorted rows, or another horizon with which the input must be read
 // again. If the scan has found the rows to be in order already, read returns the input itself, unread.
 func (n *sortNode) read(f *frame, h *horizon) (rows Rows, next *horizon, err error) {
 	if n.site != nil && h.needed > 0 {
@@ -301,8 +301,7 @@ func (n *sortNode) collect(in Rows, f *frame, h *horizon) (width int, err error)
 				return err
 			}
 		}
-		h.follow()
-		return nil
+		return h.follow(len(rows))
 	})
 	return width, cmp.Or(err, in.Err())
 }
@@ -327,6 +326,8 @@ type firstRows struct {
 	most    int      // 0 for all
 	first   *Value   // if set, rows whose first key sorts before this value are dropped
 	carrier *carrier // or nil
+	// displacedTies counts the kept rows that were displaced by a row with the same first key.
+	displacedTies int
 }
 
 // manyFirstRows is the LIMIT from which the memory of the kept rows matters.
@@ -374,6 +375,9 @@ func (s *firstRows) offer(row []Value) error {
 	if s.isSorted {
 		slices.Reverse(s.rows) // rows in falling order are a heap
 		s.isSorted = false
+	}
+	if len(s.by) > 1 && s.by[0].compare(row[s.at[0]], last[s.at[0]]) == 0 {
+		s.displacedTies++
 	}
 	s.forget(datum.RowSize(last))
 	// Do not copy the row into the arena, which cannot free a single row when a later row displaces it.

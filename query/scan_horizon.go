@@ -67,16 +67,16 @@ func (it *scanRows) heed(h *scanHorizon) {
 			}
 			return all
 		}
-		if h.key.desc && !h.path.combinesRows && !it.spec.Descending {
-			it.spec.Descending = true
-			it.readSpans(it.spans)
+		if !h.path.combinesRows {
+			it.setDirection(h.key.desc != h.of.isTurned)
+			h.of.mayTurn = h.site != nil && h.site.mayFix && !h.of.isTurned
 		}
 		if it.spec.Descending && h.of.sort != nil && !h.path.changesRows { // the latest rows are mostly the last entries
 			it.spec.CutoffAfter = h.of.sort.most
 		}
 		if (h.readsAhead() || h.skipsOffset()) && !slices.ContainsFunc(it.conds, isSample) {
 			it.unfixed = h
-		} else {
+		} else if !h.of.isTurned {
 			it.guessHorizon(h)
 		}
 	}
@@ -90,6 +90,14 @@ func (it *scanRows) heed(h *scanHorizon) {
 	if moves || it.unfixed != nil {
 		test := func(v Value) bool { return h.admits(v, moves) }
 		it.spec.Prefilters = append(it.spec.Prefilters, relation.Prefilter{Column: c.index, Kind: relation.PrefilterTest, Test: test})
+	}
+}
+
+// setDirection sets the direction of a scan that has not begun.
+func (it *scanRows) setDirection(descending bool) {
+	if it.spec.Descending != descending {
+		it.spec.Descending = descending
+		slices.Reverse(it.spans)
 	}
 }
 

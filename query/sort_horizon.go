@@ -1,6 +1,7 @@
 package query
 
 import (
+	"errors"
 	"slices"
 	"sync/atomic"
 
@@ -19,6 +20,11 @@ import (
 // A scan whose rows all reach the sort also finds the key at which OFFSET ends, so that the sort keeps only the
 // requested page. If no step reads ahead and there is no long OFFSET, the scan lets a sorted index guess the horizon.
 // The sort checks a guess in the same way as a fixed horizon.
+//
+// A scan begins at the end of the log that suits the first sort key. That may be the wrong end for the rows that tie in
+// that key. For ORDER BY priority DESC, id, the scan reads backwards, so each row of the top priority has a lower id than
+// all kept rows, and displaces one of them. That takes longer than reading the row. When the sort notices this, it
+// starts again with the horizon that it has reached, and its scans read in the other direction.
 type horizon struct {
 	key  sortKey
 	sort *firstRows
@@ -32,6 +38,10 @@ type horizon struct {
 	round  int
 
 	isInOrder bool // the input has just the rows that the sort would return: see maybeReadLatest
+
+	offered  int  // how many rows the sort has read
+	mayTurn  bool // a scan could read in the other direction
+	isTurned bool // the scans read against the direction of the first key
 
 	reach   *Value           // the key up to which the input is complete; nil if all of it is
 	guesses []relation.Reach // the input is complete only within each of these ranges: see guessHorizon
@@ -50,7 +60,12 @@ const (
 	guessGrowth = 16
 	// maxFixedRows is the most rows for which a sort fixes or guesses a horizon.
 	maxFixedRows = 100_000
+	// fewDisplaced is how many kept rows a sort replaces in about the time that it takes to start again.
+	fewDisplaced = 512
 )
+
+// errWrongEnd makes the sort read its input again, in the other direction. It never reaches a client.
+var errWrongEnd = errors.New("the rows that tie arrive in reverse order")
 
 // orderScans tells the scans below a sort with a limit about its first key. mayRepeat says that reading the input
 // twice, or only in part, has no visible effect.
@@ -92,6 +107,7 @@ func (site *horizonSite) firstHorizon(key sortKey, most, offset int) *horizon {
 // count counts the sort's rows that lie within the horizon's limits. It is called at the end of the input.
 func (h *horizon) count() {
 	s := h.sort
+	h.within = h.skipped
 	for i := 0; i < len(s.rows) && h.isLimited() && s.runs == nil; i++ {
 		key := s.rows[i].row[s.at[0]]
 		lacks := func(guess relation.Reach) bool { return !guess.Has(key) }
@@ -107,7 +123,10 @@ func (h *horizon) isLimited() bool { return h.reach != nil || h.guesses != nil }
 // wider returns the horizon for another reading of the input, or nil if the result of this reading is final. An error
 // under a fixed horizon is not final, since it may come from a window or a group that the horizon has cut short.
 func (h *horizon) wider(err error) *horizon {
-	next := &horizon{key: h.key, needed: h.needed, round: h.round + 1}
+	if errors.Is(err, errWrongEnd) {
+		return h.turned()
+	}
+	next := &horizon{key: h.key, needed: h.needed, round: h.round + 1, isTurned: h.isTurned}
 	if !h.isLimited() && (err == nil || !h.gaveUp) {
 		return nil
 	}
@@ -129,9 +148,27 @@ func (h *horizon) wider(err error) *horizon {
 	return next
 }
 
-// follow moves the horizon to the key of the sort's last row. Sharing the key is safe, since a kept row never changes.
-func (h *horizon) follow() {
-	if s := h.sort; s.most > 0 && s.runs == nil && len(s.rows) == s.most {
-		h.last.Store(&s.last()[s.at[0]])
+// turned returns the horizon for reading the input in the other direction. It begins where h has ended. That key is also
+// its reach, so the sort checks that it finds enough rows within the horizon again.
+func (h *horizon) turned() *horizon {
+	next := &horizon{key: h.key, needed: h.needed, rows: h.rows, offset: h.offset, round: h.round, isTurned: true, reach: h.last.Load()}
+	next.last.Store(next.reach)
+	return next
+}
+
+// follow is called after the sort has read more rows. It moves the horizon to the key of the sort's last row. Sharing
+// the key is safe, since a kept row never changes. It returns errWrongEnd if the scans should turn round.
+func (h *horizon) follow(rows int) error {
+	s := h.sort
+	h.offered += rows
+	if s.most == 0 || s.runs != nil || len(s.rows) < s.most {
+		return nil
 	}
+	h.last.Store(&s.last()[s.at[0]])
+	// Ties in random order do not meet both conditions: it takes about 55 times as many rows as the sort keeps to
+	// replace the kept rows four times, and by then only one row in 14 has displaced another.
+	if h.mayTurn && s.displacedTies > fewDisplaced+4*s.most && s.displacedTies > h.offered/8 {
+		return errWrongEnd
+	}
+	return nil
 }

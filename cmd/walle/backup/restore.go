@@ -22,7 +22,8 @@ import (
 // each stream its entries, its consumers and its retention.
 //
 // Each step is atomic, and is skipped if an earlier run has completed it. So an interrupted restore needs no state of
-// its own, and the user simply runs the same command again.
+// its own, and the user simply runs the same command again. The exception is the retention, which a later run only
+// prints: see retain.
 type restore struct {
 	cluster     *cluster
 	bar         *terminal.Bar

@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -90,7 +89,9 @@ func (j *job) mayBeRefused() bool {
 	return (state.Desc{Schema: j.Schema, Options: j.Options()}).CutsHistories() || (j.Schema == nil && !j.Shared)
 }
 
-// retain sets the retention limits of a restored stream, unless they would delete restored entries.
+// retain sets the retention limits of a restored stream. It does so only in the run that created the stream, or that
+// completes its erasure. A later run only prints the statement, because it cannot tell an interrupted run from an
+// operator's choice to keep the entries, with --no-retention or RESET.
 func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) {
 	limits := j.limits()
 	if limits == nil || r.noRetention {
@@ -102,7 +103,14 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 	statement := fmt.Sprintf("ALTER STREAM %s SET (%s)", qualified(j.as), strings.Join(limits, ", "))
 	switch loss := j.loss(); {
 	case existed:
-		return r.retainLater(ctx, j, statement)
+		var none bool
+		err = r.cluster.QueryRow(ctx, "SELECT retention_ms IS NULL AND retention_bytes IS NULL FROM walle.streams WHERE name = $1",
+			j.as).Scan(&none)
+		if none {
+			r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention. That of the backup may delete restored entries. To set it, run %s",
+				j.as, statement))
+		}
+		return err
 	case loss != "" && (j.forOldEntries || !j.justSwapped()):
 		r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention, because that of the backup would delete %s. To set it, run %s",
 			j.as, loss, statement))
@@ -112,40 +120,4 @@ func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) 
 	}
 	_, err = r.cluster.Exec(ctx, statement)
 	return err
-}
-
-// retainLater sets the limits of a stream that an earlier run has restored, since that run may have been interrupted just
-// before it set them. It does so only if the stream is still as that run has left it. Otherwise the stream may have other
-// entries, which an operator may have chosen to keep.
-func (r *restore) retainLater(ctx context.Context, j *job, statement string) error {
-	var none, unchanged bool
-	err := r.cluster.QueryRow(ctx, `SELECT retention_ms IS NULL AND retention_bytes IS NULL,
-		coalesce(first_entry_id = $2 AND tail_entry_id = $3, false) FROM walle.streams WHERE name = $1`,
-		j.as, int64(j.Base.ID+1), int64(j.Last.ID)).Scan(&none, &unchanged)
-	if err != nil || !none {
-		return err
-	}
-	if !unchanged || !j.keepsAll(ctx) {
-		r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention. That of the backup may delete restored entries. To set it, run %s",
-			j.as, statement))
-		return nil
-	}
-	if _, err = r.cluster.Exec(ctx, statement); err == nil {
-		r.bar.Line(fmt.Sprintf("stream %q now has the retention of the backup", j.as))
-	}
-	return err
-}
-
-// keepsAll reads the job's entries from the backup, and reports whether the limits would delete none of them. It stops at
-// the first entry that they would delete. If the backup cannot be read, the answer is false.
-func (j *job) keepsAll(ctx context.Context) bool {
-	j.expiry = j.newExpiry()
-	count := func(e *replication.Entry) error {
-		j.expiry.add(e)
-		if j.loss() != "" {
-			return errors.New("the limits delete an entry")
-		}
-		return nil
-	}
-	return j.folder.readAcross(ctx, j.Base, j.Last, count, func(position) error { return nil }) == nil
 }

@@ -146,21 +146,27 @@ func TestExpiryBesideUnconfirmedConsumer(t *testing.T) {
 	}
 }
 
-// TestRetentionAfterInterruption fails if a repeated restore leaves out a harmless retention, or sets one that could delete
-// entries. --no-retention leaves a stream as an interruption before the last step does.
-func TestRetentionAfterInterruption(t *testing.T) {
+// TestRepeatedRestoreSetsNoRetention fails if a repeated restore sets a retention that an operator has left out or removed,
+// or if the statement that it prints instead does not work.
+func TestRepeatedRestoreSetsNoRetention(t *testing.T) {
 	t.Parallel()
 	n, dir := startNode(t), t.TempDir()
-	n.exec("CREATE STREAM young WITH (retention = '1h')", "CREATE STREAM used WITH (retention = '1h')",
-		"CREATE STREAM empty WITH (retention = '1h')", "CREATE STREAM large WITH (retention_bytes = '100B')")
-	for _, name := range []string{"young", "used", "large"} {
+	for _, name := range []string{"left", "removed"} {
+		n.exec("CREATE STREAM " + qualified(name) + " WITH (retention = '1h')")
 		n.fill(name, 10)
 	}
 	n.backup(dir)
 	n = startNode(t)
-	n.restore(dir, "--no-retention")
-	n.fill("used", 1)
-	wantSays(t, n.restore(dir), `"young" now has the retention`, `"used" has no retention`, `"large" has no retention`)
-	n.want("SELECT name, coalesce(retention_ms, retention_bytes, 0) FROM walle.streams ORDER BY 1",
-		"empty 3600000, large 0, used 0, young 3600000")
+	n.restore(dir, "--stream", "left", "--no-retention")
+	n.restore(dir, "--stream", "removed")
+	n.exec("ALTER STREAM removed RESET (retention)")
+	out := n.restore(dir)
+	const retentions = "SELECT name, coalesce(retention_ms, 0) FROM walle.streams ORDER BY 1"
+	n.want(retentions, "left 0, removed 0")
+	for line := range strings.Lines(out) {
+		if _, statement, found := strings.Cut(line, "To set it, run "); found {
+			n.exec(statement)
+		}
+	}
+	n.want(retentions, "left 3600000, removed 3600000")
 }

@@ -6,8 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/gob"
 	"encoding/json"
-	"encoding/json/jsontext"
-	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"slices"
@@ -110,11 +108,10 @@ func (r Requests[R]) table() requestTable[R] {
 }
 
 // MarshalJSON encodes the table with its limit.
-func (r Requests[R]) MarshalJSON() ([]byte, error) { return json.Marshal(r.table()) }
-
-// MarshalJSONTo is like MarshalJSON. encoding/json prefers it, and then need not copy and check the text again.
-func (r Requests[R]) MarshalJSONTo(out *jsontext.Encoder) error {
-	return jsonv2.MarshalEncode(out, r.table(), json.DefaultOptionsV1())
+func (r Requests[R]) MarshalJSON() ([]byte, error) {
+	// Rejected: MarshalJSONTo, which saves a copy. It would take precedence over the MarshalJSON of a state that embeds the
+	// table, so a snapshot would lack the state's other fields.
+	return json.Marshal(r.table())
 }
 
 // UnmarshalJSON replaces the table.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/gob"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -171,6 +172,32 @@ func TestRequestsOutOfOrder(t *testing.T) {
 		if step%7000 == 0 {
 			r = r.Clone()
 		}
+	}
+}
+
+// account embeds the table, so it needs its own MarshalJSON to include its other field.
+type account struct {
+	client.Requests[int]
+	balance int
+}
+
+func (a account) MarshalJSON() ([]byte, error) { return json.Marshal([]any{a.balance, a.Requests}) }
+
+// TestEmbeddedRequests fails if a method of the table takes precedence over the MarshalJSON of a state that embeds it. The
+// snapshot would then lack the rest of the state.
+func TestEmbeddedRequests(t *testing.T) {
+	if data, err := json.Marshal(account{balance: 7}); err != nil || !bytes.HasPrefix(data, []byte("[7,")) {
+		t.Errorf("the snapshot is %s, %v", data, err)
+	}
+}
+
+// TestRequestsWithJSONOptions fails if the options of an encoder change the table's format, so that it cannot be read again.
+func TestRequestsWithJSONOptions(t *testing.T) {
+	var r client.Requests[int]
+	r.SetLimit(5)
+	data, err := jsonv2.Marshal(r, jsonv2.StringifyNumbers(true))
+	if err = errors.Join(err, jsonv2.Unmarshal(data, &r, jsonv2.StringifyNumbers(true))); err != nil {
+		t.Errorf("the snapshot is %s: %v", data, err)
 	}
 }
 

@@ -16,19 +16,42 @@ import (
 // names. That is possible if this version still has State.Apply, and another leader has come before this one.
 //
 // A term above 1 does not prove such a leader: a repeated CLAIM uses up a term too, and so do two instances that claim at
-// the same moment. So the history of claims decides. It may be incomplete for a stream without a service, because such a
-// stream can be older than the history.
+// the same moment. So the history of claims decides.
 func (r *Replica) mayBeUnnamed(ctx context.Context, claim *Claim) (bool, error) {
 	if r.machine.state.Apply == nil || claim.Term() == 1 {
 		return false, nil
 	}
-	var periods result
+	var found result
 	err := r.client.askInTurn(ctx, r.stream, func(conn *conn) (err error) {
-		periods, err = conn.query("SELECT count(*) FROM walle.claims WHERE stream = $1 "+
-			"AND (SELECT service FROM walle.streams WHERE name = $1) IS NOT NULL", r.stream)
+		found, err = conn.query("SELECT count(*), min(first_term), min(began), "+
+			"(SELECT created_at FROM walle.streams WHERE name = $1 AND service IS NOT NULL) FROM walle.claims WHERE stream = $1", r.stream)
 		return err
 	})
-	return err != nil || bigint(periods.row[0]) != 1, context.Cause(ctx) // a node of release 0.11 has no history
+	if err != nil { // a node of release 0.11 has no history
+		return true, context.Cause(ctx)
+	}
+	history := claimHistory{
+		periods: bigint(found.row[0]), firstTerm: bigint(found.row[1]), hasService: found.row[3] != nil,
+		delay: time.Duration(bigint(found.row[2])-bigint(found.row[3])) * time.Microsecond,
+	}
+	return !history.showsFirstLeader(), nil
+}
+
+// claimHistory sums up a stream's rows in walle.claims.
+type claimHistory struct {
+	periods, firstTerm int64
+	hasService         bool
+	delay              time.Duration // from the creation of the stream to the first period; valid only if hasService
+}
+
+// showsFirstLeader reports whether the present leader is the stream's first.
+//
+// One period is not enough, since the history lacks the leaders from before a restore, and from before cluster version 14.
+// So if the period does not begin with term 1, the stream must be new: it was created moments before, on a cluster that
+// knows services, and not by a restore. A restore or a recovery sets the upper 32 bits of the term.
+func (h claimHistory) showsFirstLeader() bool {
+	isNew := h.hasService && h.delay < time.Minute && h.firstTerm>>32 == 0
+	return h.periods == 1 && (h.firstTerm == 1 || isNew)
 }
 
 func (s *solo) firstNames(ctx context.Context, claim *Claim) (names, error) {

@@ -1,9 +1,13 @@
 package client_test
 
 import (
+	"bytes"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
 )
@@ -45,6 +49,28 @@ func TestNamesAfterRepeatedClaim(t *testing.T) {
 		t.Fatalf("the claim has term %d, so it was not repeated", term)
 	}
 	f.call(r, "add", "a")
+}
+
+// TestNoNamesAfterRestore fails if an empty log that an older version has led gets names, because a restore has lost the
+// history of its claims.
+func TestNoNamesAfterRestore(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	old, restored := f.part(0), f.part(1)
+	f.ok(old.run(new(text).state(), client.Options{Create: true}).Close())
+	conn, err := pgx.Connect(f.ctx, cluster.URL())
+	f.ok(err)
+	defer conn.Close(f.ctx)
+	var backup bytes.Buffer
+	_, err = conn.PgConn().CopyTo(f.ctx, &backup,
+		fmt.Sprintf("COPY (SELECT * FROM walle.backup($$%s$$)) TO STDOUT (FORMAT binary)", pgx.Identifier{old.stream}.Sanitize()))
+	f.ok(err)
+	_, err = conn.PgConn().CopyFrom(f.ctx, &backup,
+		fmt.Sprintf("COPY walle.restore FROM STDIN (FORMAT binary, stream $$%s$$, service $$%[1]s$$)", restored.stream))
+	f.ok(err)
+	var s text
+	restored.run(s.named(s.state(), "add"), client.Options{})
+	restored.wantLog()
 }
 
 // TestEmptyPartitionsAgree fails if an added partition gets names while an empty one, which an older version has led, has none.

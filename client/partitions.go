@@ -55,7 +55,7 @@ const (
 
 // ReplicatePartitions is like Replicate for each of the given streams, but costs far less, and spreads the leaders over
 // the instances that name the same service. Each instance needs an Options.Name of its own. Programs that call Replicate
-// can take part in the same streams.
+// can take part in the same streams, with the same Options.Service.
 //
 // It does not wait for the partitions, so that one without a majority cannot keep the others from starting: see
 // [Partitions.Add]. The exception is a new service with State.Commands, whose partitions lead only once all are open.

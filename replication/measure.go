@@ -122,6 +122,11 @@ func (r *Replica) measured(now Time, env Envelope, m Status, out *Output) {
 	if m.Commit > r.commit && m.Remaining == 0 {
 		r.measure.unclaimed = true
 	}
+	// A restarted replica asks early, when it may still have to wait for a writer. It must ask again as soon as that wait
+	// is over, and not only after the pause (testdata/commit/restart_behind_lease).
+	if m.Commit > r.commit && r.restarted && now < r.heardAt.Add(pollAfter) {
+		r.measure.at = min(r.measure.at, r.heardAt.Add(r.staggered(pollAfter)))
+	}
 	// A writer that holds a lease brings this replica up to date itself. If the replica adopted a Summary first, that
 	// writer would have to rise to a new term.
 	if m.Commit > r.commit && (m.Remaining == 0 || !r.leftBehind() || now >= r.heardAt.Add(pollAfter)) {

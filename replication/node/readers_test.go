@@ -80,6 +80,37 @@ func (stored) Read(replication.Read) replication.ReadDone {
 	return replication.ReadDone{Entries: make([]replication.Entry, 1)}
 }
 
+// Background reads must reach their rate although reads and timers take time. After an idle time, they may exceed the
+// rate only by rateCredit.
+func TestRateCredit(t *testing.T) {
+	const piece, perPiece, reads = 1000, 10 * time.Millisecond, 100
+	const atRate = reads*perPiece - rateCredit
+	for _, test := range []struct {
+		name       string
+		read, late time.Duration // how long a read takes, and how late the next one begins
+		want       time.Duration // for all reads
+	}{
+		{"instant reads", 0, 0, atRate},
+		{"slow reads", 8 * time.Millisecond, 0, atRate},
+		{"late timers", 0, 3 * time.Millisecond, atRate + 3*time.Millisecond},
+		{"a disk that is slower than the rate", 2 * perPiece, 0, 2 * reads * perPiece},
+	} {
+		r := readers{rate: piece * int(time.Second/perPiece)}
+		var now replication.Time
+		for range 2 {
+			start := now.Add(time.Hour)
+			now = start
+			for range reads {
+				read := now.Add(test.read)
+				now = read.Add(max(0, r.ratePause(now, read, piece)) + test.late)
+			}
+			if took := now.Sub(start); took != test.want {
+				t.Errorf("%s: %d reads take %v, want %v", test.name, reads, took, test.want)
+			}
+		}
+	}
+}
+
 // Reads for back-fill are done at once, unless writes on this node take long. Then there is a
 // pause after each, and reads whose asker has stopped waiting are skipped.
 func TestBackfillStandsBack(t *testing.T) {
@@ -95,7 +126,7 @@ func TestBackfillStandsBack(t *testing.T) {
 		{"a node that is not busy", pressureSlack, 0, 0, 0, 0},
 		{"a busy one", pressureSlack + 2*time.Millisecond, 0, 0, 4 * 20 * time.Millisecond, 0},
 		{"one that can hardly keep up", time.Second, 0, 0, 4 * maxPause, 25},
-		{"a rate", 0, 0, 20 * new(replication.Entry).Size(), 4 * 50 * time.Millisecond, 9},
+		{"a rate", 0, 0, 20 * new(replication.Entry).Size(), 4*50*time.Millisecond - rateCredit, 8},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -80,6 +80,7 @@ func TestScriptsRefused(t *testing.T) {
 		"nomark.slt": "h\x00a\x00l\x00t\x00",
 		"kills.slt":  "loop i 0 1\nnode 1 kill\nend\n\n" + passingScript,
 		"many.slt":   "nodes 300\n\n" + passingScript,
+		"lax.test":   "query I\nSELECT 1.7\n----\n1\n",
 	})
 	p.env = []string{"PGHOST=127.0.0.1", "PGPORT=" + strings.Split(closed, ":")[1]}
 	for args, says := range map[string]string{
@@ -91,6 +92,7 @@ func TestScriptsRefused(t *testing.T) {
 		"latin.slt":                          "latin.slt:2: the line is not UTF-8",
 		"mac.slt":                            "mac.slt:1: the line has a carriage return",
 		"nomark.slt":                         "UTF-16 with a byte order mark",
+		"lax.test":                           "rename the file",
 		"many.slt":                           "nodes must be 1 to 9",
 		"good.slt --nodes 0":                 "--nodes must be",
 		"good.slt --timeout 0":               "--timeout must be",
@@ -133,7 +135,7 @@ func TestScriptsOnTemporaryClusters_Slow(t *testing.T) {
 	const creates = "statement ok\nCREATE STREAM s\n\n"
 	p := newProject(t, map[string]string{
 		"tests/a.slt":      creates + "query T\nSHOW timezone\n----\nUTC\n\nhalt\n\n" + passingScript,
-		"tests/deep/b.SLT": "nodes 2\n\n" + creates + "query I\nSELECT count(*) FROM walle.nodes\n----\n2",
+		"tests/deep/b.SLT": "nodes 2\n\n" + creates + "query I\nSELECT count(*) FROM walle.nodes\n----\n2\n\nnode 2 pause\nnode 2 stop",
 		"twice.slt":        "node 1 start\n\n" + passingScript,
 		"frozen.slt":       passingScript + "\nnode 1 pause\n\n" + passingScript,
 		"skipped.slt":      "onlyif one\nhalt\n\n" + passingScript,

@@ -199,7 +199,7 @@ func (c *Cluster) Act(ctx context.Context, node int, action string, flags ...str
 		n.Kill()
 		return nil
 	case "stop":
-		return n.End(ctx, syscall.SIGTERM)
+		return errors.Join(n.Signal(syscall.SIGCONT), n.End(ctx, syscall.SIGTERM)) // it may be paused
 	case "pause":
 		return n.Freeze()
 	case "resume":

@@ -16,7 +16,7 @@ var tags = []string{"walle", "postgresql", "simple", "extended", "one", "three"}
 func Parse(name, text string) (*Script, error) {
 	text = strings.ReplaceAll(text, "\r\n", "\n")
 	p := &parser{name: name, lines: strings.Split(strings.TrimSuffix(text, "\n"), "\n")}
-	recs, err := p.records(false)
+	recs, err := p.records()
 	if err != nil {
 		return nil, err
 	}
@@ -27,6 +27,10 @@ type parser struct {
 	name  string
 	lines []string
 	next  int // index of the line to read
+
+	variables []string // those that the next record may use
+	loops     int      // how many loops enclose the next record
+	hasNodes  bool     // the directive nodes has occurred
 }
 
 // A syntaxError begins with the file and the line.
@@ -39,7 +43,7 @@ func (p *parser) errorf(line int, format string, args ...any) error {
 }
 
 // records reads records up to the end of the file, or to the end of the enclosing loop.
-func (p *parser) records(inLoop bool) ([]Record, error) {
+func (p *parser) records() ([]Record, error) {
 	var recs []Record
 	for {
 		rec, ok, err := p.record()
@@ -47,19 +51,38 @@ func (p *parser) records(inLoop bool) ([]Record, error) {
 			return nil, err
 		}
 		if !ok {
-			if inLoop {
+			if p.loops > 0 {
 				return nil, p.errorf(len(p.lines), "loop without end")
 			}
 			return recs, nil
 		}
 		if rec.Step == nil {
-			if !inLoop {
+			if p.loops == 0 {
 				return nil, p.errorf(rec.Line, "end without loop")
 			}
 			return recs, nil
 		}
+		if err := errors.Join(p.checkNodes(rec), p.checkVariables(rec.Step)); err != nil {
+			return nil, p.errorf(rec.Line, "%v", err)
+		}
 		recs = append(recs, rec)
 	}
+}
+
+// checkNodes refuses a directive nodes that cannot decide the size of the cluster. The runner would end the script at
+// such a directive, and the script would pass.
+func (p *parser) checkNodes(rec Record) error {
+	nodes, ok := rec.Step.(Nodes)
+	switch {
+	case !ok:
+		return nil
+	case nodes.N < 1:
+		return errors.New("a cluster has at least one node")
+	case p.hasNodes || p.loops > 0 || len(rec.Only)+len(rec.Skip) > 0:
+		return errors.New("nodes applies to the whole script: write it once, outside loops, and without skipif or onlyif")
+	}
+	p.hasNodes = true
+	return nil
 }
 
 // record reads one record with its prefixes. ok is false at the end of the file; Step is nil for the line "end", which
@@ -78,7 +101,7 @@ func (p *parser) record() (rec Record, ok bool, err error) {
 		rest = strings.TrimSpace(rest)
 		switch word {
 		case "skipif", "onlyif":
-			if isSQLite(p.name) {
+			if IsSQLite(p.name) {
 				rec.guardByEngine(word, rest)
 				break
 			}
@@ -185,7 +208,9 @@ func (p *parser) statement(rest string) (Step, error) {
 	kind, arg, _ := strings.Cut(rest, " ")
 	switch kind {
 	case "ok":
-		return p.run(OK{})
+		if arg == "" || IsSQLite(p.name) {
+			return p.run(OK{})
+		}
 	case "count":
 		n, err := strconv.ParseInt(arg, 10, 64)
 		if err != nil {
@@ -206,7 +231,7 @@ func (p *parser) query(rest string) (Step, error) {
 	if types == "" || strings.Trim(types, "IRTB") != "" {
 		return nil, fmt.Errorf("query %q: one letter a column, of I R B T", types)
 	}
-	rows := Rows{Types: types, Sort: NoSort, SQLite: isSQLite(p.name)}
+	rows := Rows{Types: types, Sort: NoSort, SQLite: IsSQLite(p.name)}
 	for opt := range strings.FieldsSeq(opts) {
 		switch opt {
 		case "nosort", "rowsort", "valuesort":
@@ -222,7 +247,7 @@ func (p *parser) query(rest string) (Step, error) {
 
 func (p *parser) failure(arg string) (Step, error) {
 	f := Failure{}
-	if arg = strings.TrimSpace(arg); arg != "" || isSQLite(p.name) { // in SQLite's dialect, any error will do
+	if arg = strings.TrimSpace(arg); arg != "" || IsSQLite(p.name) { // in SQLite's dialect, any error will do
 		re, err := pattern(arg)
 		if err != nil {
 			return nil, err
@@ -304,7 +329,9 @@ func (p *parser) loop(fields []string) (Step, error) {
 	if err1 != nil || err2 != nil || from > to {
 		return nil, fmt.Errorf("loop %s: bad bounds %s %s", fields[0], fields[1], fields[2])
 	}
-	body, err := p.records(true)
+	p.loops, p.variables = p.loops+1, append(p.variables, fields[0])
+	body, err := p.records()
+	p.loops, p.variables = p.loops-1, slices.DeleteFunc(p.variables, func(name string) bool { return name == fields[0] })
 	if err != nil {
 		return nil, err
 	}

@@ -115,6 +115,15 @@ func TestParseRefuses(t *testing.T) {
 		"bind without its quote": {"bind 'x\nhalt", "unterminated quote"},
 		"no empty line":          {"query I\nSELECT 1\n----\n1\nstatement ok\nSELECT 2", "x:1: an empty line must end this record before line 5"},
 		"mistyped dashes":        {"statement ok\nSELECT 1\n--- \nx", "no rows to expect"},
+		"words behind ok":        {"statement ok SELECT 1/0\nSELECT 1", `expected ok`},
+		"no nodes":               {"nodes 0", "at least one node"},
+		"nodes twice":            {"nodes 1\nnodes 2", "x:2: nodes applies to the whole script"},
+		"nodes behind a guard":   {"onlyif three\nnodes 2", "x:2: nodes applies to the whole script"},
+		"nodes in a loop":        {"loop i 0 1\nnodes 2\nend", "x:2: nodes applies to the whole script"},
+		"misspelt variable":      {"let name\nSELECT 1\n\nstatement ok\nSELECT '${nme}'", "x:4: no let or loop defines ${nme}"},
+		"variable in its let":    {"let a\nSELECT '${a}'", "defines ${a}"},
+		"variable after a loop":  {"loop i 0 1\nend\nbind ${i}\nstatement ok\nSELECT $1", "defines ${i}"},
+		"variable as a session":  {"loop i 0 2\nconnection c${n}\nend", "x:2: no let or loop defines ${n}"},
 		"node without action":    {"node 1 shoot", "one of kill"},
 	} {
 		t.Run(name, func(t *testing.T) {

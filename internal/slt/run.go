@@ -140,19 +140,17 @@ func (r *runner) record(ctx context.Context, rec Record) error {
 	case HashThreshold:
 		r.hashOver = step.N
 	case Connection:
-		r.current = step.Name
-		_, err := r.session(ctx, step.Name, step.Node)
-		return err
+		return r.connection(ctx, Connection{r.subst(step.Name), step.Node})
 	case Reconnect:
-		return r.reconnect(ctx, step)
+		return r.reconnect(ctx, Reconnect{r.subst(step.Name), step.Node})
 	case Stream:
 		return r.stream(ctx, rec.Line, step)
 	case Notice:
 		return r.notice(ctx, rec, step)
 	case Await:
-		return r.await(ctx, step.Session)
+		return r.await(ctx, r.subst(step.Session))
 	case Cancel:
-		return r.cancel(ctx, step.Session)
+		return r.cancel(ctx, r.subst(step.Session))
 	case Nodes:
 		if r.target.Act == nil || r.target.Nodes != step.N {
 			return errHalt

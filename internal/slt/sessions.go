@@ -71,13 +71,16 @@ func (r *runner) session(ctx context.Context, name string, node int) (*session, 
 		}
 		node = len(r.sessions) + 1
 	}
-	s, err := r.open(ctx, (max(node, 1)-1)%r.target.Nodes+1)
+	s, err := r.open(ctx, r.wrap(max(node, 1)))
 	if err != nil {
 		return nil, fmt.Errorf("session %s %w", name, err)
 	}
 	r.sessions[name] = s
 	return s, nil
 }
+
+// wrap maps a script's node number to a node of the target, which may have fewer nodes.
+func (r *runner) wrap(node int) int { return (node-1)%r.target.Nodes + 1 }
 
 func (r *runner) open(ctx context.Context, node int) (*session, error) {
 	timeout := cmp.Or(r.target.Timeout, answerTimeout)
@@ -97,6 +100,17 @@ func (r *runner) idleSession(ctx context.Context) (*session, error) {
 		return nil, fmt.Errorf("session %s is busy with the async record of line %d", r.current, s.pending.rec.Line)
 	}
 	return s, err
+}
+
+// connection switches to a session. It refuses a session that is open on another node than the script says, because a
+// fault of that node would then miss the session.
+func (r *runner) connection(ctx context.Context, c Connection) error {
+	r.current = c.Name
+	s, err := r.session(ctx, c.Name, c.Node)
+	if err == nil && c.Node != 0 && s.node != r.wrap(c.Node) {
+		return fmt.Errorf("session %s is open on node %d; to move it, write: reconnect %[1]s %[3]d", c.Name, s.node, c.Node)
+	}
+	return err
 }
 
 func (r *runner) reconnect(ctx context.Context, c Reconnect) error {

@@ -8,10 +8,11 @@ import (
 
 // This file handles the dialect of SQLite's sqllogictest scripts, whose names end in .test.
 
-func isSQLite(name string) bool { return strings.HasSuffix(name, ".test") }
+// IsSQLite reports whether Parse reads the file with this name in SQLite's dialect.
+func IsSQLite(name string) bool { return strings.HasSuffix(name, ".test") }
 
 // NeedsEmptyDatabase reports whether the script creates its tables without dropping them first.
-func (s *Script) NeedsEmptyDatabase() bool { return isSQLite(s.Name) }
+func (s *Script) NeedsEmptyDatabase() bool { return IsSQLite(s.Name) }
 
 // guardByEngine applies skipif or onlyif, which may name any database engine. WALLE counts as postgresql.
 func (rec *Record) guardByEngine(word, rest string) {

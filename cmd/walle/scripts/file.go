@@ -79,6 +79,9 @@ func find(path string) (names []string, err error) {
 }
 
 func readFile(name string) (file, error) {
+	if slt.IsSQLite(name) {
+		return file{}, fmt.Errorf("%s: that extension stands for SQLite's format, which checks less; rename the file to end in %s", name, extension)
+	}
 	saved, err := os.ReadFile(name)
 	if err != nil {
 		return file{}, err

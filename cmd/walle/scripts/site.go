@@ -39,7 +39,7 @@ type temporary struct {
 func (temporary) String() string { return "on temporary clusters" }
 
 func (temporary) admit(script *slt.Script) error {
-	if n := script.Needs(); n < 0 || n > nodesMost {
+	if script.Needs() > nodesMost {
 		return fmt.Errorf("%s: nodes must be 1 to %d", script.Name, nodesMost)
 	}
 	return nil

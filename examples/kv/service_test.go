@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -114,9 +116,11 @@ func (i *instance) do(method, key, value string, status int) string {
 		if err != nil {
 			i.t.Fatal(err)
 		}
-		got := answerOf((&http.Client{Timeout: patience}).Do(req))
-		mayRepeat := got.status == 0 || got.status == http.StatusServiceUnavailable ||
-			(got.status == http.StatusGatewayTimeout && method != "PATCH") // a PATCH could add twice
+		resp, err := (&http.Client{Timeout: patience}).Do(req)
+		got := answerOf(resp, err)
+		refused := errors.Is(err, syscall.ECONNREFUSED) || got.status == http.StatusServiceUnavailable
+		unknown := got.status == 0 || got.status == http.StatusGatewayTimeout
+		mayRepeat := refused || (unknown && method != "PATCH") // a PATCH could add twice
 		if got.status != status && !mayRepeat {
 			i.t.Fatalf("%s %s at %s: %v, want %d", method, key, i.Addr, got, status)
 		}

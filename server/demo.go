@@ -95,7 +95,8 @@ func (d *Demo) serve(ctx context.Context, nodes *DemoNodes, start time.Time) err
 and try
 
     -- A stream has one writer at a time: the session that has claimed it.
-    CREATE STREAM IF NOT EXISTS messages (sender text, body text);
+    CREATE STREAM IF NOT EXISTS messages (sender text, body text) WITH (service = 'chat');
+    SET walle_client.service = 'chat';  -- only this service may claim or trim the stream
     CLAIM STREAM messages;
     INSERT INTO messages VALUES ('anna', 'hello');
     SELECT * FROM messages;

@@ -47,7 +47,8 @@ func main() {
 	config.ConnectTimeout = 2 * time.Second                                    // for each host
 	config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // skips a node that is cut off
 	config.RuntimeParams["strict"], config.RuntimeParams["lock_timeout"] = "on", lockTimeout.String()
-	for ctx.Err() == nil { // after any error, start over on a new connection
+	config.RuntimeParams["walle_client.service"] = "counter" // only this service may claim or trim the stream
+	for ctx.Err() == nil {                                   // after any error, start over on a new connection
 		if err := lead(ctx, config); err != nil {
 			log.Printf("%s does not lead: %v", *name, err)
 			time.Sleep(time.Second / 10)
@@ -95,7 +96,8 @@ func lead(ctx context.Context, config *pgx.ConnConfig) error {
 func claim(ctx context.Context, conn *pgx.Conn) (tail int64, err error) {
 	creating, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	if _, err := conn.Exec(creating, "CREATE STREAM IF NOT EXISTS numbers (writer text, n bigint)"); err != nil {
+	const create = "CREATE STREAM IF NOT EXISTS numbers (writer text, n bigint) WITH (service = 'counter')"
+	if _, err := conn.Exec(creating, create); err != nil {
 		return 0, err
 	}
 	for {

@@ -154,14 +154,16 @@ func (b *bucket) put(ctx context.Context, name string, data []byte, c condition)
 // isReceipt reports whether the answer to an upload surely comes from the store. The SDK takes any status 200 for a
 // success, even a proxy's maintenance page, and web servers give such a page an ETag too. S3 answers without a body,
 // and its ETag is usually the MD5 of the upload. Some kinds of encryption and of buckets have other ETags. Then the
-// answer must be known to be empty, and have a header that only S3 sends.
+// answer must be known to be empty, and have a header that only S3 sends. Such a header is not enough without an ETag,
+// because a gateway may add it to all its answers.
 func isReceipt(out *s3.PutObjectOutput, sum [md5.Size]byte) bool {
 	length := responseOf(out.ResultMetadata).ContentLength // -1 if it is not known
-	if strings.EqualFold(strings.Trim(aws.ToString(out.ETag), `"`), hex.EncodeToString(sum[:])) {
+	etag := strings.Trim(aws.ToString(out.ETag), `"`)
+	if strings.EqualFold(etag, hex.EncodeToString(sum[:])) {
 		return length <= 0
 	}
 	requestID, _ := awsmiddleware.GetRequestIDMetadata(out.ResultMetadata)
-	return length == 0 && (requestID != "" || out.ServerSideEncryption != "")
+	return etag != "" && length == 0 && (requestID != "" || out.ServerSideEncryption != "")
 }
 
 // responseOf returns the HTTP response of a call that has succeeded.

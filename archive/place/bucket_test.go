@@ -341,7 +341,13 @@ func TestLease(t *testing.T) {
 
 // A write must not count as done because a proxy has answered it with a page of its own.
 func TestWebPageIsNoReceipt(t *testing.T) {
-	for _, page := range []struct{ etag, body string }{{"", "<html>"}, {`"65f1a2b3-1f4"`, "<html>"}, {`"65f1a2b3-0"`, ""}} {
+	for _, page := range []struct{ etag, requestID, body string }{
+		{body: "<html>"},
+		{etag: `"65f1a2b3-1f4"`, body: "<html>"},
+		{etag: `"65f1a2b3-1f4"`, requestID: "1", body: "<html>"}, // the page itself is in a bucket
+		{etag: `"65f1a2b3-0"`},
+		{requestID: "1"}, // a gateway numbers all its answers, even if its handler has done nothing
+	} {
 		simulate(t, fmt.Sprint(page), func(t *testing.T, s *store) {
 			p := s.place(t)
 			must(t, p.Put(t.Context(), "file", []byte("old")))
@@ -352,6 +358,7 @@ func TestWebPageIsNoReceipt(t *testing.T) {
 				}
 				io.Copy(io.Discard, r.Body)
 				w.Header().Set("ETag", page.etag)
+				w.Header().Set("X-Amz-Request-Id", page.requestID)
 				io.WriteString(w, page.body)
 				return true
 			})

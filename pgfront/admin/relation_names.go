@@ -135,10 +135,11 @@ func relationNames(stream string, schema *state.Schema, version state.ClusterVer
 	return names
 }
 
-// belongsToOther reports whether the name is taken by a relation that does not belong to the given table.
-func belongsToOther(s Session, table, name string) bool {
+// isTakenFor reports whether the key or the sequence of a table must avoid a name. That holds for the names of other
+// tables' relations, and for the table's own name, which a default name can equal once it is cut to length.
+func isTakenFor(s Session, table, name string) bool {
 	r := findRelation(s, name)
-	return r.kind != noRelation && r.stream.Name != table
+	return name == table || (r.kind != noRelation && r.stream.Name != table)
 }
 
 // nameMainKey settles the name of a new table's main key. A name that the statement has stated is kept. The default name
@@ -160,7 +161,7 @@ func nameMainKey(s Session, req *state.CreateRequest) {
 // own.
 func AvoidCounterName(s Session, req *state.CreateRequest) {
 	schema := req.Schema
-	if s.Snapshot().ClusterVersion() < state.Version14 || !belongsToOther(s, req.Name, schema.SequenceName(req.Name)) {
+	if s.Snapshot().ClusterVersion() < state.Version14 || !isTakenFor(s, req.Name, schema.SequenceName(req.Name)) {
 		return
 	}
 	schema.NameCounter(req.Name, "")
@@ -168,7 +169,7 @@ func AvoidCounterName(s Session, req *state.CreateRequest) {
 }
 
 func freeName(s Session, table, name string) string {
-	return state.FreeName(name, func(name string) bool { return belongsToOther(s, table, name) })
+	return state.FreeName(name, func(name string) bool { return isTakenFor(s, table, name) })
 }
 
 func errRelationExists(name string) *pgerror.Error {

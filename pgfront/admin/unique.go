@@ -74,11 +74,20 @@ func ownKey(schema *state.Schema, stmt *sql.CreateStream) string {
 func addDistinct(list []sql.UniqueKey, key sql.UniqueKey) []sql.UniqueKey {
 	for i, k := range list {
 		if slices.Equal(k.Columns, key.Columns) && k.NullsEqual == key.NullsEqual && !(k.Primary && key.Primary) {
-			list[i].Name, list[i].Primary = cmp.Or(k.Name, key.Name), k.Primary || key.Primary
+			list[i].Name, list[i].Primary = mergedName(k.Name, key), k.Primary || key.Primary
 			return list
 		}
 	}
 	return append(list, key)
+}
+
+// mergedName returns the name of a key after another constraint on the same columns is merged into it. As in PostgreSQL,
+// the name of the primary key wins, and otherwise the first name that is stated.
+func mergedName(earlier string, key sql.UniqueKey) string {
+	if key.Primary {
+		return cmp.Or(key.Name, earlier)
+	}
+	return cmp.Or(earlier, key.Name)
 }
 
 // setUnique makes the column of a constraint the key of a new stream.
@@ -102,7 +111,7 @@ func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
 			WithDetail("A stream has one key, which is \"%s\".", schema.Columns[schema.Key-1].Name).
 			WithHint("Use CREATE TABLE, which takes several unique keys.")
 	case key.Name != "" && schema.Table:
-		schema.KeyName = key.Name
+		schema.KeyName = mergedName(schema.KeyName, key)
 	case key.Name != "" && key.Name != name:
 		return pgerror.Unsupported("choosing the name of a constraint").
 			WithHint("Leave it out. The constraint is called %s, and follows renames.", quote.Name(name))

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -108,6 +109,9 @@ func (d *Draft) Add(ch state.Change) (state.Outcome, error) {
 		return out, &OvertakenError{&state.ConflictError{}}
 	case view.Draft().EntryBytes() > rpc.MaxChange:
 		return out, errTooManyChanges
+	case errors.As(out.Err, new(*state.MarkedError)):
+		// After a conflict the view no longer follows the catalog, so it would keep the mark for ever.
+		return out, cmp.Or(d.Check(), out.Err)
 	}
 	d.view = view
 	return out, out.Err

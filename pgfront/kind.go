@@ -166,7 +166,7 @@ func task[S sql.Statement](run func(context.Context, *session.Session, S) error,
 // command is like task, but for a function of package admin.
 func command[S sql.Statement](run func(context.Context, admin.Session, S) error, needs right, rules rules) row[S] {
 	return task(func(ctx context.Context, s *session.Session, stmt S) error {
-		return admin.Run(ctx, s.Admin(), func() error { return run(ctx, s.Admin(), stmt) })
+		return admin.Run(ctx, s.Admin(), func(s admin.Session) error { return run(ctx, s, stmt) })
 	}, needs, rules)
 }
 
@@ -238,7 +238,7 @@ func (t statementTable) kindOf(stmt sql.Statement) *kind {
 func drafted[S sql.Statement](run func(context.Context, admin.Session, S) error) row[S] {
 	return task(func(ctx context.Context, s *session.Session, stmt S) error {
 		return s.RunDrafted(ctx, stmt, func(ctx context.Context, s admin.Session) error {
-			return admin.Run(ctx, s, func() error { return run(ctx, s, stmt) })
+			return admin.Run(ctx, s, func(s admin.Session) error { return run(ctx, s, stmt) })
 		})
 	}, perObject, writes|audited|drafts)
 }

@@ -1,12 +1,15 @@
 package pgfront_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
@@ -70,6 +73,71 @@ func TestStatementBeginsAnewAfterWait(t *testing.T) {
 	})
 }
 
+// A statement must end its wait even if the other commit conflicts with the earlier statements of its transaction.
+func TestWaitEndsInConflict(t *testing.T) {
+	for _, c := range []struct{ earlier, code string }{
+		{"CREATE TABLE IF NOT EXISTS u (n int)", ""},
+		{"CREATE TABLE IF NOT EXISTS u (n int); SELECT 1", "40001"},
+	} {
+		runCase(t, c.earlier, func(t *testing.T) {
+			p, boss := serveOwned(t, 1)
+			other := p.as("walle", 0)
+			exec(t, other, "BEGIN", c.earlier)
+			committed := duringTrial(p.served, boss, "ALTER TABLE t ADD CHECK (n > 0); CREATE TABLE u (n int)")
+			wantOutcome(t, outcomeOf(other, "CREATE INDEX ON t (id)"), c.code)
+			wantOutcome(t, committed, "")
+			exec(t, other, "COMMIT")
+		})
+	}
+}
+
+// A statement that runs again must not repeat a notice, or say that it skips a table that it then drops.
+func TestNoticesAreOfLastRun(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		var notices []string
+		conn, other := s.connect(0), s.connect(0, func(c *pgx.ConnConfig) {
+			c.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices = append(notices, n.Message) }
+		})
+		exec(t, conn, "CREATE TABLE t (n int)", "INSERT INTO t VALUES (1)")
+		committed := duringTrial(s, conn, "ALTER TABLE t ADD CHECK (n > 0); CREATE TABLE u (n int)")
+		exec(t, other, "DROP TABLE IF EXISTS u, missing, t")
+		wantOutcome(t, committed, "")
+		if want := []string{`table "missing" does not exist, skipping`}; !slices.Equal(notices, want) {
+			t.Errorf("the notices are %q, want %q", notices, want)
+		}
+	})
+}
+
+// mark marks the table t, as a long validation does. The caller has to end the result.
+func (s *served) mark() *catalog.Preparation {
+	d, _ := s.catalogs[0].Snapshot().Stream("t")
+	long := s.catalogs[0].Preparations.Begin()
+	if _, err := long.Prepare(s.t.Context(), nil, []state.Marking{state.MarkingOf(&d, false)}); err != nil {
+		s.t.Fatal(err)
+	}
+	return long
+}
+
+// A DROP TABLE that has dropped an independent table for good must not miss that table after a wait for the next one.
+func TestDropGoesOnAfterWait(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		reader := s.connect(0)
+		exec(t, reader, "CREATE TABLE t (n int)", "CREATE TABLE u (n int) WITH (independent = true)",
+			"CREATE CONSUMER c ON u", "CLAIM CONSUMER c")
+		dropped := outcomeOf(s.connect(0), "DROP TABLE u, t CASCADE")
+		time.Sleep(100 * time.Millisecond) // the statement has found no mark, and waits for the reader
+		long := s.mark()
+		exec(t, reader, "RELEASE CONSUMER c")
+		eventually(t, reader, "0", "SELECT count(*)::text FROM walle.streams WHERE name = 'u'")
+		time.Sleep(time.Second)
+		long.End(t.Context())
+		wantOutcome(t, dropped, "")
+		refused(t, reader, "TABLE t", "42P01")
+	})
+}
+
 // DROP OWNED must spare a table that gets another owner during its wait.
 func TestDropOwnedIsCheckedAfterWait(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
@@ -86,11 +154,7 @@ func TestDropOwnedIsCheckedAfterWait(t *testing.T) {
 func TestDropOwnedWaitsAlone(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		p, boss := serveOwned(t, 1)
-		d, _ := p.catalogs[0].Snapshot().Stream("t")
-		long := p.catalogs[0].Preparations.Begin()
-		if _, err := long.Prepare(t.Context(), nil, []state.Marking{state.MarkingOf(&d, false)}); err != nil {
-			t.Fatal(err)
-		}
+		long := p.mark()
 		dropped := outcomeOf(p.as("walle", 0), "DROP OWNED BY anna")
 		time.Sleep(time.Second)
 		wantOutcome(t, outcomeOf(boss, "CREATE ROLE other"), "")

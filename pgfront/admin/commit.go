@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/commit"
@@ -16,24 +15,6 @@ func refresh(ctx context.Context, s Session) (*state.Snapshot, error) {
 		return d.Refresh(ctx)
 	}
 	return s.Cluster().Catalog.Refresh(ctx)
-}
-
-// Run runs a statement that changes the catalog. If the statement meets a table that another transaction is
-// committing, Run waits for that commit, and then runs the statement again from its beginning. So the statement checks
-// names and privileges after the wait, as in PostgreSQL.
-func Run(ctx context.Context, s Session, statement func() error) error {
-	try := statement
-	if d := s.Draft(); d != nil {
-		before := d.Savepoint()
-		try = func() error {
-			err := statement()
-			if errors.As(err, new(*state.MarkedError)) { // DROP TABLE a, b may have dropped a
-				d.RollbackTo(before)
-			}
-			return err
-		}
-	}
-	return s.Cluster().Catalog.Preparations.RetryMarked(ctx, s.WaitForLease, try)
 }
 
 // Committed is the outcome of a transaction whose draft, that is, its changes of the catalog, has been committed.

@@ -87,8 +87,22 @@ func DropTable(ctx context.Context, s Session, stmt *sql.DropTable) error {
 			return err
 		}
 	}
-	for _, name := range found {
-		if err := dropStream(ctx, s, &sql.DropStream{Source: stmt.Source, Stream: name, IfExists: true, Cascade: stmt.Cascade}, leaders); err != nil {
+	return dropEach(ctx, s, stmt, found, leaders)
+}
+
+// dropEach drops the tables that DropTable has checked. Without a draft, each drop takes effect at once. The whole
+// statement then cannot run again, because it would miss its first table. So each later drop waits for a mark by itself.
+func dropEach(ctx context.Context, s Session, stmt *sql.DropTable, names []sql.Name, leaders *eviction) (err error) {
+	for i, name := range names {
+		drop := func(s Session) error {
+			return dropStream(ctx, s, &sql.DropStream{Source: stmt.Source, Stream: name, IfExists: true, Cascade: stmt.Cascade}, leaders)
+		}
+		if i > 0 && s.Draft() == nil {
+			err = Run(ctx, s, drop)
+		} else {
+			err = drop(s)
+		}
+		if err != nil {
 			return err
 		}
 	}

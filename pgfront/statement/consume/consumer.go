@@ -40,7 +40,7 @@ func PlanAck(s *session.Session, stmt *sql.AckConsumer, types []query.OID, r *se
 
 func PlanCreateConsumer(s *session.Session, stmt *sql.CreateConsumer, types []query.OID, r *session.Resolver) (statement.Plan, error) {
 	return planStart(s, stmt, stmt.From, types, r, func(ctx context.Context, from replication.EntryID) error {
-		err := admin.Run(ctx, s.Admin(), func() error { return admin.CreateConsumer(ctx, s.Admin(), stmt, from) })
+		err := admin.Run(ctx, s.Admin(), func(s admin.Session) error { return admin.CreateConsumer(ctx, s, stmt, from) })
 		if errors.Is(err, admin.ErrAwaited) {
 			return failure.ErrAwaited(stmt.Consumer)
 		}

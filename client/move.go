@@ -32,9 +32,10 @@ func (c *Claim) move(conn *conn) error {
 	return err
 }
 
-// reclaim is like claim, but for a move, which has only the rest of a lease to finish. So only the CLAIM itself
-// waits for other nodes. The CLAIM's row does not identify the stream that had the name. reclaim therefore asks
-// the node's local catalog before and after the CLAIM, and accepts the result only if both answers agree.
+// reclaim is like claim, but for a move, which must finish before the lease ends. To save time, the CLAIM is its only
+// statement that waits for other nodes. It still has to learn which stream it has claimed: a name can pass to
+// another stream, and the CLAIM's result has no stream id. So it looks the name up in the node's local catalog before
+// and after the CLAIM, and fails if the two answers differ.
 func (c *candidate) reclaim(conn *conn) (*grant, error) {
 	if err := conn.declare(c.opts.Service); err != nil {
 		return nil, err

@@ -11,7 +11,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Near is about how many entries of a key can be read in the time of a few searches.
+// Near is the distance between two versions of a key up to which it is cheaper to read the entries in between than to
+// search the index. Seek stops bisecting at this distance.
 const Near = 64
 
 // History identifies the entries of one key in a shared stream. Their versions rise from each entry to the next,

@@ -203,9 +203,10 @@ func (w *Writer) passes(s *Status) bool {
 
 func (w *Writer) forcesAtOnce() bool { return w.cfg.Mode == ClaimForce && !w.round.tail.slow }
 
-// outranks reports whether this claim may take a replica from the rival that has the replica's promise. If claims
-// have blocked each other, the claim with the lowest id proceeds at once. Otherwise all of them would wait, and then
-// collide again. A rival that has a majority does not count as blocked, however long it takes to read the tail.
+// outranks reports whether this claim may take a replica that has promised its term to a rival. This breaks a tie:
+// when claims have split the promises among them, the one with the lowest id proceeds at once. Without this rule, all
+// would wait, and then collide again. There is no tie if the rival has a majority. That rival has won, and is left
+// alone however long it takes to read the log's tail.
 func (w *Writer) outranks(s *Status) bool {
 	blocked, begun := w.round.attempt > 0, s.Last == s.Promised
 	return blocked && !begun && w.cfg.Claim.before(s.Claim) && !w.fencedBy(s.Claim) &&

@@ -161,7 +161,8 @@ type Writer struct {
 	//
 	// Invariant: validUntil never falls. While the writer serves, no other program completes a claim before then (I8).
 	validUntil Time
-	// askedAt is when the owner of a Quiet writer made the oldest request that has not renewed the lease yet, or Never.
+	// A Quiet writer renews its lease only at its owner's request, such as an append or a Renew. askedAt is the time of
+	// the oldest request that still waits for a majority to renew the lease. It is Never if none waits.
 	askedAt Time
 	// period counts how often the lease has lapsed and become valid again.
 	period uint64

@@ -112,8 +112,8 @@ func (f *Fold) startConsumer(e *replication.Entry, c *ConsumerStarted) Outcome {
 // addConsumer makes a new stream the log of a consumer.
 func (f *Fold) addConsumer(d *Desc, c Consumer) {
 	c.StartID, c.StartedAt, c.NamedAt = uint64(d.ID), d.CreatedAt, d.CreatedAt
-	// If another stream already has a former name, it is too late to reserve that name, so the consumer is
-	// unconfirmed.
+	// The consumer's reader may still use a former name of its stream. If that name now belongs to another stream,
+	// the reader could acknowledge the wrong stream's entries (former_names.go). So the consumer starts unconfirmed.
 	for _, name := range c.FormerNames {
 		if other, taken := f.now.Stream(name); taken && other.ID != c.Stream {
 			c.Unconfirmed = true

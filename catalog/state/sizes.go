@@ -36,8 +36,9 @@ type usage struct {
 // isCopied reports whether members of d may still be copying it.
 func (d *Desc) isCopied() bool { return d.Config.Old != nil || d.Backfill.Open }
 
-// toCopy returns the bytes that a member has yet to copy. Once the old members have left, the catalog does not tell
-// which members are new. Complete replicas differ a little in size, so in that case a small difference is ignored.
+// toCopy returns the bytes that a member has yet to copy: the size of a complete replica, minus what the member has.
+// An old member has nothing to copy. But once the old members have left, the catalog no longer tells which members
+// are new. A member that lacks only a little then counts as complete, since complete replicas differ a little in size.
 func (z *Sizes) toCopy(d *Desc, member replication.NodeID) float64 {
 	size := z.Of[d.ID]
 	rest := max(size-z.Arrived[Replica{d.ID, member}], 0)

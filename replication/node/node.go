@@ -162,8 +162,9 @@ func (n *Node) shardOf(stream replication.StreamID) *shard {
 	return n.shards[uint64(stream)*golden>>32%uint64(len(n.shards))]
 }
 
-// Deliver takes envelopes that arrived from other nodes. It never blocks; messages that do not
-// fit are lost. It keeps the envelopes, not the slice. It may run a round, and so call the Transport.
+// Deliver takes envelopes that arrived from other nodes. It never blocks: if a shard's inbox is full, the message is
+// dropped. The caller may reuse the slice, but must not change the messages in it. For a single small message, Deliver
+// may step the shard's machines itself (see shard.attend), and so may call the Transport before it returns.
 func (n *Node) Deliver(envelopes []replication.Envelope) {
 	unattended, bytes := make([]*shard, 0, maxShards), 0
 	for i := range envelopes {

@@ -191,7 +191,8 @@ func (js *jobs) beginSettle(w *world, verb dispatch.Verb, batch []*job) (answere
 		defer js.mu.Unlock()
 		for i, j := range batch {
 			switch v := verdicts[i]; {
-			// Only ACK and RENEW are checked, because another statement may have been repeated.
+			// An early Expired is an error only for ACK and RENEW. Settle repeats a call whose outcome is unknown. With the
+			// other verbs, such as RETRY, the first call ends the delivery, so the repetition rightly gets Expired.
 			case v == queue.Expired && (verb == dispatch.Ack || verb == dispatch.Renew) && w.now() < valid[i]:
 				w.fail(receiptsCount, "%v has expired before %v", j, valid[i])
 			case (v == queue.Done || v == queue.Cancelled) && !js.mayBeDoneLocked(w, j.log, j.entry):

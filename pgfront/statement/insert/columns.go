@@ -214,9 +214,12 @@ func (g *Columns) fields(isDefault []bool) rowformat.Set {
 	return fields
 }
 
-// omitDefaults handles DEFAULT in a VALUES list that runs as a query, as it does after WITH. A column that is DEFAULT
-// in every row counts as omitted. A query cannot generate values, so if the stream has generated columns,
-// omitDefaults returns an isDefault list that applies to every row.
+// omitDefaults handles DEFAULT in a VALUES list that is planned as a query, as in WITH … INSERT … VALUES (DEFAULT, 1).
+// A column that is DEFAULT in every row counts as omitted.
+//
+// The query fills in constant defaults, but generated ones, such as serial numbers, are left to Encode. So if the
+// stream has generated columns, omitDefaults returns the isDefault list for Encode. All rows share that list, so a
+// generated column must be DEFAULT in all rows or in none.
 func (g *Columns) omitDefaults(rows []*pg_query.Node) ([]bool, error) {
 	isDefault := make([]bool, len(g.targets))
 	for i := range isDefault {

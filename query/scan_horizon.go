@@ -68,15 +68,15 @@ func (it *scanRows) heed(h *scanHorizon) {
 			return all
 		}
 		if !h.path.combinesRows {
-			it.setDirection(h.key.desc != h.of.isTurned)
-			h.of.mayTurn = h.site != nil && h.site.mayFix && !h.of.isTurned
+			it.setDirection(h.key.desc != h.of.isTurned())
+			h.of.mayTurn = h.site != nil && h.site.mayFix
 		}
 		if it.spec.Descending && h.of.sort != nil && !h.path.changesRows { // the latest rows are mostly the last entries
 			it.spec.CutoffAfter = h.of.sort.most
 		}
 		if (h.readsAhead() || h.skipsOffset()) && !slices.ContainsFunc(it.conds, isSample) {
 			it.unfixed = h
-		} else if !h.of.isTurned {
+		} else if !h.of.isTurned() {
 			it.guessHorizon(h)
 		}
 	}

@@ -25,6 +25,10 @@ import (
 // that key. For ORDER BY priority DESC, id, the scan reads backwards, so each row of the top priority has a lower id than
 // all kept rows, and displaces one of them. That takes longer than reading the row. When the sort notices this, it
 // starts again with the horizon that it has reached, and its scans read in the other direction.
+//
+// Those ties may not be the first rows after all. For ORDER BY finished_at DESC NULLS LAST, id, they may be the nulls of
+// the latest rows, and reading on from the oldest row would cost a full scan. So the scans turn back as soon as the
+// horizon moves past the ties.
 type horizon struct {
 	key  sortKey
 	sort *firstRows
@@ -39,9 +43,9 @@ type horizon struct {
 
 	isInOrder bool // the input has just the rows that the sort would return: see maybeReadLatest
 
-	offered  int  // how many rows the sort has read
-	mayTurn  bool // a scan could read in the other direction
-	isTurned bool // the scans read against the direction of the first key
+	offered int  // how many rows the sort has read
+	mayTurn bool // a scan could read in the other direction
+	turns   int  // how often the scans have changed their direction
 
 	reach   *Value           // the key up to which the input is complete; nil if all of it is
 	guesses []relation.Reach // the input is complete only within each of these ranges: see guessHorizon
@@ -62,10 +66,12 @@ const (
 	maxFixedRows = 100_000
 	// fewDisplaced is how many kept rows a sort replaces in about the time that it takes to start again.
 	fewDisplaced = 512
+	// maxTurns is how often the scans change their direction. It is even, so that they can always turn back.
+	maxTurns = 4
 )
 
 // errWrongEnd makes the sort read its input again, in the other direction. It never reaches a client.
-var errWrongEnd = errors.New("the rows that tie arrive in reverse order")
+var errWrongEnd = errors.New("the first rows arrive in reverse order")
 
 // orderScans tells the scans below a sort with a limit about its first key. mayRepeat says that reading the input
 // twice, or only in part, has no visible effect.
@@ -126,7 +132,7 @@ func (h *horizon) wider(err error) *horizon {
 	if errors.Is(err, errWrongEnd) {
 		return h.turned()
 	}
-	next := &horizon{key: h.key, needed: h.needed, round: h.round + 1, isTurned: h.isTurned}
+	next := &horizon{key: h.key, needed: h.needed, round: h.round + 1, turns: h.turns}
 	if !h.isLimited() && (err == nil || !h.gaveUp) {
 		return nil
 	}
@@ -148,10 +154,13 @@ func (h *horizon) wider(err error) *horizon {
 	return next
 }
 
+// isTurned reports whether the scans read against the direction of the first key.
+func (h *horizon) isTurned() bool { return h.turns%2 == 1 }
+
 // turned returns the horizon for reading the input in the other direction. It begins where h has ended. That key is also
 // its reach, so the sort checks that it finds enough rows within the horizon again.
 func (h *horizon) turned() *horizon {
-	next := &horizon{key: h.key, needed: h.needed, rows: h.rows, offset: h.offset, round: h.round, isTurned: true, reach: h.last.Load()}
+	next := &horizon{key: h.key, needed: h.needed, rows: h.rows, offset: h.offset, round: h.round, turns: h.turns + 1, reach: h.last.Load()}
 	next.last.Store(next.reach)
 	return next
 }
@@ -165,10 +174,19 @@ func (h *horizon) follow(rows int) error {
 		return nil
 	}
 	h.last.Store(&s.last()[s.at[0]])
-	// Ties in random order do not meet both conditions: it takes about 55 times as many rows as the sort keeps to
-	// replace the kept rows four times, and by then only one row in 14 has displaced another.
-	if h.mayTurn && s.displacedTies > fewDisplaced+4*s.most && s.displacedTies > h.offered/8 {
+	if h.mayTurn && h.turns < maxTurns && h.readsFromWrongEnd() {
 		return errWrongEnd
 	}
 	return nil
+}
+
+// readsFromWrongEnd reports whether the other direction would suit the scans better. The sort must be full.
+func (h *horizon) readsFromWrongEnd() bool {
+	s := h.sort
+	if h.isTurned() {
+		return h.reach != nil && h.key.compare(*h.last.Load(), *h.reach) < 0
+	}
+	// Ties in random order do not meet both conditions: it takes about 55 times as many rows as the sort keeps to
+	// replace the kept rows four times, and by then only one row in 14 has displaced another.
+	return s.displacedTies > fewDisplaced+4*s.most && s.displacedTies > h.offered/8
 }

@@ -95,6 +95,9 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 		if c.ID < m.Base.ID {
 			return // the other replica's base is not durable yet, and m.History ends below it (testdata/history/summary_below_base)
 		}
+		if m.Base.ID > r.state.Base.ID && !r.followsTrimsOf(env) {
+			return
+		}
 		var ok bool
 		w, ok = r.adoptLog(outline{history: m.History, end: c.ID, base: mark{m.Base, m.BaseAt}, common: c, commit: c.ID})
 		if !ok {

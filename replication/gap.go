@@ -193,6 +193,9 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 	if env.Config == 0 || r.isVoid(env) {
 		m = r.proven(m)
 	}
+	if !r.followsTrimsOf(env) {
+		m.First = 0
+	}
 	i := r.gapOf(m.To)
 	switch {
 	case i < 0: // trimmed in the meantime

@@ -116,18 +116,15 @@ func (r *Replica) measured(now Time, env Envelope, m Status, out *Output) {
 	if env.Config == r.state.Config.Number { // different configurations count different majorities
 		*a = append(*a, measured{env.From, m.Last, m.Flush})
 		r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID))
-		r.trim.wanted = max(r.trim.wanted, m.First)
+		if r.followsTrimsOf(env) {
+			r.trim.wanted = max(r.trim.wanted, m.First)
+		}
 		r.offerSummary(now, env, m, out)
 	}
 	// A restarted replica asks early, when it may still have to wait for a writer. It must ask again as soon as that wait
 	// is over, and not only after the pause (testdata/commit/restart_behind_lease).
 	if m.Commit > r.commit && r.restarted && now < r.heardAt.Add(pollAfter) {
 		r.measure.at = min(r.measure.at, r.heardAt.Add(r.staggered(pollAfter)))
-		// The members have changed meanwhile, so this may be a former member. A Summary would trim its entries before
-		// its node has read the catalog, and set them aside. The catalog's own stream has no other way to learn that.
-		if env.Config > r.config.Number && r.stream != SystemStream {
-			return
-		}
 	}
 	if m.Commit > r.commit && m.Remaining == 0 {
 		r.measure.unclaimed = true

@@ -46,6 +46,15 @@ func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
 	}
 }
 
+// followsTrimsOf reports whether this replica may drop entries because the replica that has sent env has dropped them.
+// It may not if its node has left the stream, or may have left in a configuration that the replica does not know yet.
+// The trim may be an eviction, so a former member sets its entries aside, and deletes them only after it has read them
+// back from the archive (testdata/members/former_keeps). The system stream has no archive, and must not wait for the
+// catalog that it holds.
+func (r *Replica) followsTrimsOf(env Envelope) bool {
+	return r.stream == SystemStream || env.Config <= r.config.Number && r.config.Has(r.self)
+}
+
 // giveUpTrim handles a Trim whose new base entry cannot be read. The replica answers with how far it is trimmed, and
 // forgets the request. Otherwise the request would block every trim to a lower entry, and might take effect long
 // after it has failed (testdata/space/trim_behind_damage). If other replicas have carried out the trim, they or the

@@ -86,27 +86,34 @@ func TestSurvivorCatchesUpWithTheOther_Slow(t *testing.T) {
 	})
 }
 
-// A former member that returns after its entries were evicted may have the last copy of them.
+// A former member that returns after its entries were evicted may have the last copy of them. It must keep that copy,
+// also if it takes long to read the catalog.
 func TestFormerMemberKeepsWhatArchiveLacks_Slow(t *testing.T) {
 	longtest.Slow(t)
-	run(t, 4, func(t *testing.T, f *fixture) {
-		f.append(5)
-		d := f.desc()
-		f.AwaitCopied(d.ID, d.Config, 5)
-		f.Kill(0)
-		_, err := f.Catalogs[f.at].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}})
-		f.must(err)
-		f.Await("the new members", func() bool { return f.desc().Config.Old == nil })
-		f.evict(25)
-		undo := f.damage(f.objects()[0], damages["deleted"])
-		f.Start(0)
-		<-time.After(20 * time.Second)
-		if !f.Nodes[0].Engine.Replicas.HasCopy(d.ID) {
-			t.Fatal("the last copy is deleted")
-		}
-		undo()
-		f.Await("the end of the copy", func() bool { return !f.Nodes[0].Engine.Replicas.HasCopy(d.ID) })
-	})
+	for _, delay := range []time.Duration{0, 20 * time.Second} {
+		t.Run(fmt.Sprint("catalog after ", delay), func(t *testing.T) {
+			run(t, 4, func(t *testing.T, f *fixture) {
+				f.append(5)
+				d := f.desc()
+				f.AwaitCopied(d.ID, d.Config, 5)
+				f.Kill(0)
+				_, err := f.Catalogs[f.at].Statements.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}})
+				f.must(err)
+				f.Await("the new members", func() bool { return f.desc().Config.Old == nil })
+				f.evict(25)
+				undo := f.damage(f.objects()[0], damages["deleted"])
+				f.Nodes[0].Start()
+				<-time.After(delay)
+				f.Open(0)
+				<-time.After(20 * time.Second)
+				if !f.Nodes[0].Engine.Replicas.HasCopy(d.ID) {
+					t.Fatal("the last copy is deleted")
+				}
+				undo()
+				f.Await("the end of the copy", func() bool { return !f.Nodes[0].Engine.Replicas.HasCopy(d.ID) })
+			})
+		})
+	}
 }
 
 // A recovered catalog learns from the records of streams and columns that it has missed.

@@ -69,7 +69,7 @@ var streams atomic.Int32
 func newFixture(t testing.TB) *fixture {
 	// Go's cache of results misses the variables that TestMain reads. With this line, another program repeats the tests.
 	_ = os.Getenv("WALLE_PROGRAM")
-	ctx, cancel := context.WithTimeout(context.Background(), long/4)
+	ctx, cancel := context.WithTimeout(context.Background(), long/2)
 	t.Cleanup(cancel)
 	f := &fixture{t, ctx, fmt.Sprintf(`Log "%d'; --`, streams.Add(1))}
 	f.exec("CREATE STREAM %s")

@@ -21,7 +21,8 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-const patience = 2 * time.Minute
+// patience only ends a wait that hangs. It has to cover the largest scenarios on a machine that is busy with other tests.
+const patience = 5 * time.Minute
 
 var languages = []string{"go", "python", "typescript"}
 

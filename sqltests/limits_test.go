@@ -3,6 +3,7 @@ package sqltests_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"regexp"
@@ -89,6 +90,27 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 		}
 		return refusalOf(t, conn, "ALTER STREAM altered ALTER n SET DEFAULT 1")
 	},
+	"the tables and rights that one transaction changes": simply(func() string {
+		var script strings.Builder
+		for i := range 33 {
+			fmt.Fprintf(&script, "CREATE TABLE large%d (n int); COMMENT ON TABLE large%[1]d IS '%s';", i, strings.Repeat("x", 255<<10))
+		}
+		return script.String()
+	}),
+	"the comments on a stream, its columns and its unique indexes; likewise those on its other indexes": simply(func() string {
+		return "CREATE TABLE noted (n int); COMMENT ON TABLE noted IS '" + strings.Repeat("x", 256<<10+1) + "'"
+	}),
+	"the unique keys in a table's life, with dropped ones and cancelled validations. A key that is added to an existing table counts twice": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
+		const add = "ALTER TABLE rekeyed ADD CONSTRAINT k UNIQUE (n)"
+		mustExec(t, conn, "CREATE TABLE rekeyed (n int)")
+		for range 500 {
+			mustExec(t, conn, add, "ALTER TABLE rekeyed DROP CONSTRAINT k")
+		}
+		return refusalOf(t, conn, add)
+	},
+	"its checks, counted likewise": simply(func() string {
+		return "CREATE TABLE picky (v text CHECK (v <> '" + strings.Repeat("x", 256<<10) + "'))"
+	}),
 	"the value of a key": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
 		mustExec(t, conn, "CREATE STREAM keyed (k text) WITH (key = 'k')", "CLAIM STREAM keyed")
 		return refusalOf(t, conn, "INSERT INTO keyed (k) VALUES (repeat('x', 2705))")
@@ -170,23 +192,38 @@ func refusalOf(t *testing.T, conn *pgx.Conn, sql string, args ...any) error {
 	return err
 }
 
+// documentedLimits returns the rows of the table in docs/sql/limits.md: the whole line, the subject, the limit and the SQLSTATE.
+func documentedLimits(t *testing.T) [][]string {
+	text, err := os.ReadFile("../docs/sql/limits.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return regexp.MustCompile("(?m)^\\| ([^|]+) \\| ([^|]+) \\| `(\\w{5})` \\|$").FindAllStringSubmatch(string(text), -1)
+}
+
+// TestEachLimitHasACase fails if the manual and TestLimits_Slow list different limits.
+func TestEachLimitHasACase(t *testing.T) {
+	undocumented := maps.Clone(beyond)
+	for _, row := range documentedLimits(t) {
+		if beyond[row[1]] == nil {
+			t.Errorf("the limit on %s is not tested", row[1])
+		}
+		delete(undocumented, row[1])
+	}
+	for what := range undocumented {
+		t.Errorf("the limit on %s is not in the manual", what)
+	}
+}
+
 // TestLimits_Slow goes through the table of limits in docs/sql/limits.md. It fails where one is not refused,
 // has another SQLSTATE, is not named by the error, or ends the session.
 func TestLimits_Slow(t *testing.T) {
 	longtest.Slow(t)
 	t.Parallel()
-	text, err := os.ReadFile("../docs/sql/limits.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows := regexp.MustCompile("(?m)^\\| ([^|]+) \\| ([^|]+) \\| `(\\w{5})` \\|$").FindAllStringSubmatch(string(text), -1)
-	if len(rows) != len(beyond) {
-		t.Fatalf("the table has %d limits, and %d are tested", len(rows), len(beyond))
-	}
 	c := cluster(t, 1)
 	conn := connect(t, c.DSN(1))
 	mustExec(t, conn, "CREATE STREAM s", "CLAIM STREAM s")
-	for _, row := range rows {
+	for _, row := range documentedLimits(t) {
 		what, most, code := row[1], row[2], row[3]
 		t.Run(what, func(t *testing.T) {
 			if beyond[what] == nil {

@@ -5,10 +5,11 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
@@ -79,20 +80,30 @@ func (s *Site) Close() (err error) {
 	return errors.Join(err, os.RemoveAll(s.dir))
 }
 
-// concurrentCases is how many cases run at once. It exceeds a small machine's processors, because cases often wait for
-// a sync or a timer.
-const concurrentCases = 12
+// slots is how many small cases run at once. It exceeds a small machine's processors, because they often wait for a
+// sync or a timer.
+const slots = 12
+
+// slots returns how many slots the case takes. Large cases compute all the time, and a dozen of them can keep a node of
+// the race build from answering within its timeouts.
+func (c Case) slots() int64 {
+	if slices.ContainsFunc(c.steps, func(s step) bool { return s.size.cost() > transactionCost }) {
+		return slots / 3
+	}
+	return 1
+}
 
 // RunAll runs cases until ctx ends, and returns how many have passed. It reports one failure at a time.
 func (s *Site) RunAll(ctx context.Context, cases []Case, report func(*Failure)) (passed int) {
 	var mu sync.Mutex // guards passed and report
-	var group errgroup.Group
-	group.SetLimit(concurrentCases)
+	var group sync.WaitGroup
+	free := semaphore.NewWeighted(slots)
 	for _, c := range cases {
-		if ctx.Err() != nil {
+		if free.Acquire(ctx, c.slots()) != nil {
 			break
 		}
-		group.Go(func() error {
+		group.Go(func() {
+			defer free.Release(c.slots())
 			failure := s.Run(ctx, c)
 			mu.Lock()
 			defer mu.Unlock()
@@ -101,9 +112,8 @@ func (s *Site) RunAll(ctx context.Context, cases []Case, report func(*Failure)) 
 			} else if ctx.Err() == nil {
 				report(failure)
 			}
-			return nil
 		})
 	}
-	_ = group.Wait() // no function returns an error
+	group.Wait()
 	return passed
 }

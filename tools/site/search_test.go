@@ -73,7 +73,8 @@ var questions = []struct{ words, page string }{
 	{"SQS", "concepts"},
 	{"changelog", "changelog"},
 	{"Python", "packages/python"},
-	{"--max-cluster-version", "commands/walle_start"},
+	{"--max-cluster-version", "operations/upgrade"},
+	{"--store-delay", "commands/walle_bench"},
 }
 
 // TestSearch fails if the page that answers a question is not among the first three, or if internals do not come last.

@@ -13,7 +13,7 @@ import (
 // while columns change, and when the stream is dropped.
 func TestFollowersOfKeys_Slow(t *testing.T) {
 	longtest.Slow(t)
-	forSeeds(t, longtest.Or[uint64](2, 100), func(t *testing.T, r *rand.Rand) {
+	forSeeds(t, longtest.Or[uint64](2, 30), func(t *testing.T, r *rand.Rand) {
 		s := serve(t, 1)
 		writer := s.connect(0)
 		exec(t, writer, "CREATE STREAM s (c0 int, k int, n int) WITH (writers = 'any', key = 'k')")

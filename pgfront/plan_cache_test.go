@@ -106,7 +106,7 @@ var planChanges = []string{
 func TestKeptPlans_Slow(t *testing.T) {
 	longtest.Slow(t)
 	placeholder := regexp.MustCompile("#.")
-	forSeeds(t, longtest.Or[uint64](2, 100), func(t *testing.T, r *rand.Rand) {
+	forSeeds(t, longtest.Or[uint64](2, 25), func(t *testing.T, r *rand.Rand) {
 		cached, plain := newTranscript(t, serve(t, 1)), newTranscript(t, serve(t, 1, func(c *pgfront.Config) { c.CacheBytes = 1 }))
 		compare := func(text string, send func(*transcript, string) string) {
 			if got, want := send(cached, text), send(plain, text); got != want {

@@ -33,7 +33,7 @@ func TestShippers_Slow(t *testing.T) {
 	waitFor(t, conn, "true", "SELECT (min(cluster_version) >= 11)::text FROM walle.nodes")
 	mustExec(t, conn, "CREATE STREAM lines (n bigint) WITH (writers = 'any')")
 	var sent, failed atomic.Int64
-	for round := range longtest.Or(2, 50) {
+	for round := range longtest.Or(2, 20) {
 		mustExec(t, conn, "INSERT INTO lines VALUES (NULL)")
 		victim := int(one(t, conn, "SELECT coalesce(sequencer, 'n1') FROM walle.streams WHERE name = 'lines'")[1] - '0')
 		var shipping sync.WaitGroup

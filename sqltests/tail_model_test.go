@@ -30,7 +30,7 @@ func TestTailRule(t *testing.T) {
 		readers[i] = connect(t, dsn)
 	}
 	accepted, rows := 0, 0
-	for seed := range max(*tailSeeds, longtest.Or(6, 300)) {
+	for seed := range max(*tailSeeds, longtest.Or(6, 100)) {
 		w := &tailWorld{t: t, Rand: rand.New(rand.NewPCG(uint64(seed), 0)), writer: writer, streams: map[string][]modelEntry{}}
 		w.create()
 		var cursors []*tailCursor

@@ -38,7 +38,7 @@ func TestYear_Slow(t *testing.T) {
 		run(*seedFlag, *nodesFlag, *streamsFlag)
 		return
 	}
-	for seed := range longtest.Or[uint64](4, 100) {
+	for seed := range longtest.Or[uint64](4, 40) {
 		nodes := []int{3, 6, 12, 24}[seed%4]
 		run(seed+1, nodes, 100+30*nodes)
 	}

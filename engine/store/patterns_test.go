@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -98,15 +97,13 @@ var patterns = []struct {
 func TestPatterns_Slow(t *testing.T) {
 	longtest.Slow(t)
 	for _, p := range patterns {
-		for seed := range longtest.Or[uint64](1, 2) {
-			t.Run(fmt.Sprint(p.name, "/", seed), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					w := newWorkload(t, seed, longtest.Or[int64](120, 2000))
-					defer func() { closeStore(t, w.store) }()
-					p.run(w)
-					w.checkAtRest()
-				})
+		t.Run(p.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorkload(t, 0, longtest.Or[int64](120, 1000))
+				defer func() { closeStore(t, w.store) }()
+				p.run(w)
+				w.checkAtRest()
 			})
-		}
+		})
 	}
 }

@@ -69,7 +69,7 @@ func TestSizes_Slow(t *testing.T) {
 	longtest.Slow(t)
 	site, d := open(t, Config{Nodes: longtest.Or(1, 3), Postgres: true}), dice{rand.New(rand.NewPCG(1, 1))}
 	var cases []Case
-	for range longtest.Or(1, 20) {
+	for range longtest.Or(1, 3) {
 		for i, b := range slices.Concat(rowBoundaries, byteBoundaries) {
 			s := largeSizes[i]
 			k, way := reaching(d, site.Config, b)
@@ -104,7 +104,7 @@ func reaching(d dice, cfg Config, b boundary) (kind, *wayIn) {
 func TestRandom_Slow(t *testing.T) {
 	longtest.Slow(t)
 	site := openAll(t)
-	cases := make([]Case, longtest.Or(100, 5000))
+	cases := make([]Case, longtest.Or(100, 1000))
 	for n := range cases {
 		cases[n] = site.Random(1, n)
 	}

@@ -35,7 +35,7 @@ func newCheckout(t *testing.T) checkout {
 		c.write(name, string(text))
 	}
 	for name, text := range map[string]string{
-		".ci/run":            "#!/bin/sh\n[ $1 = install ] || eval \"${STEP-}\"\n",
+		".ci/run":            "#!/bin/sh\n[ ${1%_shared} = install ] || eval \"${STEP-}\"\n",
 		".gitignore":         ".build\n",
 		".build/bin/psql":    "#!/bin/sh\necho 15\n",
 		".build/bin/cc":      "#!/bin/sh\necho 12\n",
@@ -124,7 +124,8 @@ func TestStampsNeedAPass_Slow(t *testing.T) {
 	c.run("! .ci/long seeds-nodes") // its imports are unknown
 }
 
-// TestStampsOfGroups_Slow fails if a search or a mutant decides a release, or if the table hides a failure.
+// TestStampsOfGroups_Slow fails if a search or a mutant decides a release, if the lanes repeat or miss a
+// part, or if the table hides a failure.
 func TestStampsOfGroups_Slow(t *testing.T) {
 	longtest.Slow(t)
 	c := newCheckout(t)
@@ -140,6 +141,11 @@ func TestStampsOfGroups_Slow(t *testing.T) {
 		t.Errorf("after the fixed parts, these searches are due: %q", due)
 	}
 	c.write("engine/b.go", "package engine\n")
+	c.run(`STEP='echo "$1" >>.build/ran' .ci/long`)
+	if out := c.run("sort .build/ran | uniq -d; .ci/long --due"); out != "" {
+		t.Errorf("these parts have run twice, or not at all: %s", out)
+	}
+	c.write("engine/c.go", "package engine\n")
 	if out := c.run("! STEP=false .ci/long models tests-engine"); !strings.HasSuffix(out, "FAILED on "+commit+", with changes that are not committed") {
 		t.Errorf("a failed part prints %s", out)
 	}

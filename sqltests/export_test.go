@@ -85,7 +85,8 @@ func pgDump(t *testing.T, dsn string, flags ...string) string {
 	if err != nil || complaints.Len() > 0 {
 		t.Fatalf("pg_dump: %v\n%s", err, &complaints)
 	}
-	return regexp.MustCompile(`(?m)^\\(un)?restrict .*$`).ReplaceAllString(string(out), "") // its key is random
+	// The key of \restrict is random. Only PostgreSQL 18 names a NOT NULL, and shows that name after its table is renamed.
+	return regexp.MustCompile(`(?m)^\\(un)?restrict .*$| CONSTRAINT \w+_not_null\b`).ReplaceAllString(string(out), "")
 }
 
 // runFile runs a file of SQL with psql.

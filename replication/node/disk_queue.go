@@ -1,9 +1,6 @@
 package node
 
-import (
-	"slices"
-	"sync"
-)
+import "sync"
 
 // diskQueue hands the jobs of the disk out in order, to one goroutine at a time.
 type diskQueue struct {
@@ -45,11 +42,15 @@ func (q *diskQueue) take(spare []diskJob) (jobs []diskJob, bytes int) {
 		q.ready.Wait()
 	}
 	n, bytes := batchOf(q.jobs, q.batchBytes)
-	jobs, q.jobs, q.taken = q.jobs[:n], q.jobs[n:], true
-	if len(q.jobs) > 0 {
-		return slices.Clip(jobs), bytes
+	q.taken = true
+	if n == len(q.jobs) {
+		jobs, q.jobs = q.jobs, spare[:0]
+		return jobs, bytes
 	}
-	q.jobs = spare[:0]
+	// The caller gets a copy. A part of the queue's array would keep the later jobs in memory after the queue has outgrown it.
+	jobs = append(spare[:0], q.jobs[:n]...)
+	clear(q.jobs[:n])
+	q.jobs = q.jobs[n:]
 	return jobs, bytes
 }
 

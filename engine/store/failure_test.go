@@ -166,25 +166,14 @@ func TestFailedFlush(t *testing.T) {
 		return op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".sst")
 	})
 	applied := 0
-	for failed := false; !failed; {
+	for ; ; applied++ {
 		p, err := f.apply(true)
-		if err == nil {
-			err = p.Wait()
+		if err != nil || p.Wait() != nil {
+			break
 		}
-		if err == nil {
-			applied++
-		}
-		select {
-		case err := <-f.fatal:
-			failed = true
-			if !errors.Is(err, errorfs.ErrInjected) {
-				t.Fatal(err)
-			}
-		default:
-			if err != nil {
-				t.Fatal(err) // without OnFatal
-			}
-		}
+	}
+	if err := <-f.fatal; !errors.Is(err, errorfs.ErrInjected) { // a call may return the error just before this
+		t.Fatal(err)
 	}
 	f.disk.repair()
 	if _, err := f.apply(false); !errors.Is(err, errorfs.ErrInjected) {

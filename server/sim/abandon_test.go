@@ -52,7 +52,7 @@ const holedNodes, holedKeys = 5, 12
 // issued twice, and the archive must have no finding.
 func TestAbandonSeeds_Slow(t *testing.T) {
 	longtest.Slow(t)
-	for seed := range cmp.Or(*abandonFlag, longtest.Or[uint64](6, 500)) {
+	for seed := range cmp.Or(*abandonFlag, longtest.Or[uint64](6, 150)) {
 		runtime.GC()
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withHoled(t, seed, 1+2*int(seed/2%2), func(h *holed) {

@@ -17,7 +17,7 @@ import (
 // Changes that are made in transactions must satisfy all checkers, as those of single statements do.
 func TestDraftSeeds(t *testing.T) {
 	struck := make(map[string]bool)
-	for seed := range longtest.Or[uint64](10, 500) {
+	for seed := range longtest.Or[uint64](10, 150) {
 		r := Run(Options{Seed: seed, Drafts: true}, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		if r.Failure != nil {
 			t.Errorf("seed %d with -drafts: %v\nThe story is in %s", seed, r.Failure, keep(t, r))

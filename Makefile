@@ -35,7 +35,7 @@ test-slow:
 	$(WITH_PROGRAM) $(GO) test -vet=off -count=1 -timeout 30m -run '$(SLOW)' ./sqltests $(SLOW_PACKAGES)
 
 # What a release has to pass beyond .ci/run. It resumes where it stopped. make long-searches looks for new faults, and
-# make long-race runs one part: .ci/long lists them.
+# make long-web runs one part: .ci/long lists them.
 long:
 	.ci/long
 

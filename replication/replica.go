@@ -244,6 +244,8 @@ func (r *Replica) receive(now Time, env Envelope, out *Output) {
 		return
 	case r.blocked && fetched:
 		return
+	case r.hidesTrimFrom(env):
+		return
 	case r.miscounts(env):
 		r.refuse(now, env, RefusedConfig, out)
 		return

@@ -55,6 +55,18 @@ func (r *Replica) followsTrimsOf(env Envelope) bool {
 	return r.stream == SystemStream || env.Config <= r.config.Number && r.config.Has(r.self)
 }
 
+// hidesTrimFrom reports whether env is a question of a former member that must get no answer. An answer names the
+// configuration of this replica's last promise. If that is not the newest, the sender may still be a member in it, and
+// would follow the trim that the answer shows (testdata/members/former_unaware).
+func (r *Replica) hidesTrimFrom(env Envelope) bool {
+	switch env.Msg.(type) {
+	case Probe, Summarize, Fetch:
+		isFormer := env.Claim.IsZero() && env.Config < r.config.Number && r.config.Has(r.self) && !r.config.Has(env.From)
+		return isFormer && r.stream != SystemStream && r.state.First > 1 && r.state.Config.Number < r.config.Number
+	}
+	return false
+}
+
 // giveUpTrim handles a Trim whose new base entry cannot be read. The replica answers with how far it is trimmed, and
 // forgets the request. Otherwise the request would block every trim to a lower entry, and might take effect long
 // after it has failed (testdata/space/trim_behind_damage). If other replicas have carried out the trim, they or the

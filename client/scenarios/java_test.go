@@ -82,7 +82,7 @@ func TestJavaLeader_Slow(t *testing.T) {
 
 	t.Log("an instance refuses a stream that was trimmed")
 	last.Kill()
-	b.sql("TRIM STREAM payments TO 2")
+	b.sql("SET walle_client.service = 'payments'", "TRIM STREAM payments TO 2")
 	b.openJava().exits(1)
 }
 

@@ -51,10 +51,10 @@ public class Leader {
     static void session() throws SQLException, InterruptedException {
         try (Connection opened = DriverManager.getConnection(System.getenv().getOrDefault("CLUSTER_URL", DEMO))) {
             connection = opened;
-            sql(LEASE_MS, "SET lock_timeout = " + WAIT_MS);
+            sql(LEASE_MS, "SET walle_client.service = 'payments'; SET lock_timeout = " + WAIT_MS);
             if (position == null && !sql(LEASE_MS, "SELECT FROM walle.streams WHERE name = 'payments'").next())
                 sql(LEASE_MS, "CREATE STREAM IF NOT EXISTS payments"
-                    + " (client text, number bigint, payer text, payee text, cents bigint)");
+                    + " (client text, number bigint, payer text, payee text, cents bigint) WITH (service = 'payments')");
             while (running) campaign();
         } catch (SQLException e) {
             if (!String.valueOf(e.getSQLState()).matches("(08|40|53|55|57)...|WA001")) throw e;

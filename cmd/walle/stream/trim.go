@@ -46,7 +46,7 @@ asks first; without a terminal it needs --yes.`,
 	f.Int64Var(&t.to, "to", 0, "delete the entries below this `id`")
 	f.Int64Var(&t.keep, "keep", 0, "delete all but this `number` of entries")
 	f.Var(&t.before, "before", `delete the entries appended before this time: 7d, or "2026-03-01 14:30"`)
-	f.BoolVar(&t.force, "force", false, "also delete entries that a consumer holds")
+	f.BoolVar(&t.force, "force", false, "also delete entries that a consumer holds, or that look like a service's state")
 	cmd.MarkFlagsOneRequired("to", "keep", "before")
 	cmd.MarkFlagsMutuallyExclusive("to", "keep", "before")
 	output.RegisterYes(cmd)

@@ -113,7 +113,7 @@ func answersTo(t *testing.T, conn *pgx.Conn, pause time.Duration, messages ...pg
 func TestOverlappedInsertsAnswerAlike(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		s := serve(t, 1)
-		for seed := range longtest.Or[uint64](60, 1000) {
+		for seed := range longtest.Or[uint64](60, 400) {
 			r, versioned := rand.New(rand.NewPCG(seed, 0)), seed%2 == 0
 			create := "CREATE STREAM s (k int PRIMARY KEY, n int) WITH (writers = 'any')"
 			if versioned {

@@ -32,10 +32,10 @@ type Draft struct {
 	Role rights.OID
 
 	catalog  *Catalog
-	user     rights.OID          // see NewDraft
-	view     *state.Snapshot     // the changes, on top of the newest snapshot to which they applied
-	tried    replication.EntryID // the newest catalog version to which Snapshot has tried to apply the changes
-	conflict error               // why the changes did not apply to that version, or nil
+	user     rights.OID      // see NewDraft
+	view     *state.Snapshot // the changes, on top of the newest snapshot to which they applied
+	tried    state.Edition   // the last catalog to which Snapshot has tried to apply the changes
+	conflict error           // why the changes did not apply to that catalog, or nil
 }
 
 // NewDraft returns a draft without changes. The parameter user is the role that has signed in, or 0 if the draft has
@@ -50,9 +50,9 @@ func NewDraft(c *Catalog, user rights.OID) *Draft {
 // Snapshot returns the newest catalog with the draft's changes applied. After a conflict, it keeps returning the last
 // view in which the changes applied.
 func (d *Draft) Snapshot() *state.Snapshot {
-	if base := d.catalog.Snapshot(); base.Version() != d.tried {
+	if base := d.catalog.Snapshot(); base.Edition() != d.tried {
 		var view *state.Snapshot
-		d.tried = base.Version()
+		d.tried = base.Edition()
 		if view, d.conflict = d.Changes().On(base); d.conflict == nil && d.user != 0 {
 			d.conflict = d.Changes().CheckUser(base, d.user)
 		}
@@ -67,7 +67,9 @@ func (d *Draft) Snapshot() *state.Snapshot {
 func (d *Draft) Changes() *state.Draft { return d.view.Draft() }
 
 // Reset rolls the draft back to view, which is an earlier result of Snapshot.
-func (d *Draft) Reset(view *state.Snapshot) { d.view, d.tried, d.conflict = view, view.Version(), nil }
+func (d *Draft) Reset(view *state.Snapshot) {
+	d.view, d.tried, d.conflict = view, view.Edition().Base(), nil
+}
 
 // OvertakenError means that a draft conflicts with a change that another transaction has committed first. The draft
 // has had no effect.
@@ -245,7 +247,7 @@ func (d *Draft) checkEntry(ctx context.Context, entry state.Change) error {
 	}
 	// The fold does not check the rights of the statements' roles. Check them even if the catalog has not changed since
 	// the last statement, because it may have changed between that statement's own check and its call of Add.
-	d.tried = 0
+	d.tried = state.Edition{}
 	if _, err := d.Refresh(ctx); err != nil {
 		return err
 	}

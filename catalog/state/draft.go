@@ -103,15 +103,29 @@ func IsProvisional(id replication.StreamID) bool {
 // Draft returns the uncommitted changes that a view contains. It returns nil if s is not a view.
 func (s *Snapshot) Draft() *Draft { return s.draft }
 
-// Edition identifies the content of a snapshot. Version is not enough for that, because a view has the same version
-// as the snapshot that it is based on.
+// Edition identifies the content of a snapshot. Version is not enough for that. A view has the same version as the
+// snapshot that it is based on, and a recovery of the catalog gives the versions of lost changes to new ones.
 type Edition struct {
-	version replication.EntryID
-	draft   *Draft
+	version   replication.EntryID
+	recovered replication.ConfigNumber // with survivor, the last recovery: see SameRecovery
+	survivor  replication.NodeID
+	draft     *Draft
 }
 
 // Edition returns a value that is equal for two snapshots only if they have the same content.
-func (s *Snapshot) Edition() Edition { return Edition{s.version, s.draft} }
+func (s *Snapshot) Edition() Edition {
+	e := Edition{version: s.version, recovered: s.system.Recovered, draft: s.draft}
+	if len(s.recovery.Survivors) > 0 {
+		e.survivor = s.recovery.Survivors[0]
+	}
+	return e
+}
+
+// Base returns the edition of the snapshot that a view is based on. It returns e if that is not a view's.
+func (e Edition) Base() Edition {
+	e.draft = nil
+	return e
+}
 
 // Bytes estimates the memory that the draft takes, together with all earlier drafts of its transaction, which
 // savepoints may keep alive.

@@ -125,7 +125,7 @@ const (
 // nil.
 func (c *Checker) recheck(ctx context.Context) *survey {
 	last, snapshot := c.complete.Load(), c.cfg.Catalog.Snapshot()
-	if last == nil || snapshot.Len() < manyStreams || snapshot.Version() != last.snapshot.Version() ||
+	if last == nil || snapshot.Len() < manyStreams || snapshot.Edition() != last.snapshot.Edition() ||
 		time.Since(last.at) > time.Duration(snapshot.Len())*reusePerStream {
 		return nil
 	}

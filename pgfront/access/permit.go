@@ -55,7 +55,7 @@ func (p *Permit) includeDraft(view *state.Snapshot) {
 	if p.draft = view.Draft(); p.draft == nil {
 		return
 	}
-	if base := p.node.catalog.Snapshot(); base.Version() == view.Version() && p.CheckIn(view) == nil {
+	if base := p.node.catalog.Snapshot(); base.Edition() == view.Edition().Base() && p.CheckIn(view) == nil {
 		p.seen = base.Rights()
 	}
 }

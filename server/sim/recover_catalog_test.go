@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -54,6 +55,46 @@ func TestOperatorDropsLostNodeAgain(t *testing.T) {
 			s.Fatal("the catalog is not recovered")
 		}
 		s.await("the recovery waits for no node", func() bool { _, waits := s.world.newest().Searching(); return !waits })
+	})
+}
+
+// A node returns after a recovery, and a transaction begins on the catalog that it has saved. Later the recovered catalog
+// reaches the same version. The transaction must not take it for the one with the lost changes.
+func TestDraftAcrossRecovery(t *testing.T) {
+	with := calm(3, equal)
+	with.joining = 1
+	stageScene(t, with, func(s *scene) {
+		create := func(n int, name string) {
+			_, _, err := s.on(n).catalog.Statements.CreateStream(s.Context(), state.CreateRequest{Name: name, Members: s.names(n)})
+			s.must(err)
+		}
+		s.join(4)
+		s.elapse(time.Second)
+		s.crash(1)
+		for i := range 30 {
+			create(2, fmt.Sprint("lost", i))
+		}
+		s.elapse(time.Second)
+		s.host(4).shut()
+		s.crash(2, 3)
+		s.must(s.host(1).recoverCatalog(s.hosts(2, 3)))
+		s.start(4)
+		c := s.on(4).catalog
+		draft, saved := catalog.NewDraft(c, 0), c.Snapshot()
+		s.start(1)
+		s.elapse(10 * time.Second)
+		for i := 0; c.Snapshot().Version() < saved.Version(); i++ {
+			create(4, fmt.Sprint("new", i))
+		}
+		if _, had := saved.Stream("lost0"); !had || c.Snapshot().Version() != saved.Version() {
+			s.Fatalf("the versions are %d and %d, and the saved one has the lost changes: %t", saved.Version(), c.Snapshot().Version(), had)
+		}
+		view, err := draft.Refresh(s.Context())
+		s.must(err)
+		_, lost := view.Stream("lost0")
+		if _, created := view.Stream("new0"); lost || !created {
+			s.Errorf("the transaction sees the lost stream: %t, and the new one: %t", lost, created)
+		}
 	})
 }
 

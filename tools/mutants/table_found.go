@@ -36,6 +36,8 @@ func foundMutants() []mutant {
 			test: test{"replication", "TestConversations/gap/late_donor"}, old: "if !expected { //", new: "if false { //"},
 		{name: "a writer that has released outbids its successor", file: "rise.go", rests: progress,
 			test: test{"replication", "TestConversations/lease/rise_after_release"}, old: "if w.gaveBack {", new: "if false {"},
+		{name: "a recovered catalog passes for the lost one of the same version", dir: "catalog/state", file: "draft.go", rests: "a name means one stream",
+			test: inSim("TestDraftAcrossRecovery"), old: "e.survivor = s.recovery.Survivors[0]", new: "e.recovered = 0"},
 		{name: "a change returns before a node that catches up shows it", dir: "catalog", file: "follow.go", rests: "a name means one stream",
 			test: inSim("TestOutcomeWhileCatchingUp"), old: "deliver(req, out, u.hosting)", new: "deliver(req, out, true)"},
 		{name: "slow disks count as a lost majority", file: "proposal.go", rests: progress,

@@ -24,6 +24,21 @@ func TestMajorityIsEnough(t *testing.T) {
 	}
 }
 
+// A transaction must refuse to rename a stream that has a leader, so the simulator must not demand that of one.
+func TestRotationUsesNoTransaction(t *testing.T) {
+	stageScene(t, calm(3, allNear), func(s *scene) {
+		s.world.options.Drafts = true
+		m := &minority{world: s.world, random: s.world.chance(forMinority), members: s.hosts(1, 2, 3)}
+		m.demand(s.host(1), "claimed", m.create)
+		writer := m.client(s.host(1), "claimed")
+		writer.claim()
+		m.rotate(writer)
+		if _, renamed := s.world.newest().Stream("rotated"); !renamed || s.world.struck["draft that meets a leader"] {
+			s.Errorf("the stream is renamed: %t, after %v", renamed, s.world.struck)
+		}
+	})
+}
+
 // The writer on n2 follows the catalog through n3. A RENAME on n1 must find that out, and end without a warning.
 func TestRenameAcrossBrokenLink(t *testing.T) {
 	stageScene(t, calm(3, allNear), func(s *scene) {

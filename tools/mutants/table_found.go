@@ -111,6 +111,8 @@ func simulatorMutants() []mutant {
 			old: "|| anew && p.committedBy > 0 {", new: "|| anew && false {"},
 		{name: "the catalog's log is replayed with two chains", file: "log.go", test: inSim("TestCatalogLogAcrossNewChain"),
 			old: "e.Chain = c.fold.Position().Chain.Next(e.Sum)", new: ""},
+		{name: "a transaction has to rename a stream under its leader", file: "minority.go", test: inSim("TestRotationUsesNoTransaction"),
+			old: "writer.name, renameUnderWriter)", new: `writer.name, func(c *client) { c.renameTo("rotated") })`},
 		{name: "a healthy node is never overtaken", file: "heal.go", test: inSim("TestMissedOutcome"),
 			old: "len(made) == 1 && errors.Is(", new: "false && errors.Is("},
 	}

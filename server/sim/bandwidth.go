@@ -34,7 +34,7 @@ func (w *weights) throttle(r *rand.Rand) {
 // jam is a period for which bytes waited in the buffer of a link.
 type jam struct{ from, to time.Duration }
 
-// outlasts reports whether a busy link may have cost a sequencer its lease while s ran. That takes bytes that waited
+// outlasts reports whether a busy link may have cost a writer its lease while s ran. That takes bytes that waited
 // in a buffer for half of the lease. The transport limits such waits to about 100 ms, so a busy link never excuses the
 // loss of a lease of 250 ms or more.
 func (n *network) outlasts(lease time.Duration, s *statement) bool {

@@ -134,7 +134,8 @@ func (c *client) use(h *host, name string) {
 			if sequencerSeemsDead && errors.Is(s.err, sequencer.ErrBehind) {
 				continue
 			}
-			if !shared && c.world.lostToMover(was, s) {
+			// A node is right to claim a stream whose lease has ended: to change its members, or to answer a read.
+			if s.verb == insert && s.outcome == unknown && !shared && c.world.net.outlasts(was.Lease, s) {
 				return
 			}
 			if s.outcome != done && s.outcome != exists && !sequencer.IsConflict(s.err) && // a unique key may be taken
@@ -143,15 +144,6 @@ func (c *client) use(h *host, name string) {
 			}
 		}
 	}
-}
-
-// lostToMover reports whether an insert has an unknown outcome because a busy link cost the writer its lease while the
-// members changed. The node that changes the members is right to claim a stream whose lease has ended. The parameter
-// was describes the stream before the writer's claim.
-func (w *world) lostToMover(was state.Desc, s *statement) bool {
-	now, ok := w.newest().StreamByID(was.ID)
-	moved := ok && (was.Config.Old != nil || now.Config.Number != was.Config.Number)
-	return s.verb == insert && s.outcome == unknown && moved && w.net.outlasts(was.Lease, s)
 }
 
 // strays lists the replicas on the process's disk whose streams do not exist. After a recovery of the catalog, it
